@@ -24,8 +24,9 @@ run: build ## measure a small cluster on this machine
 # Collecting garbage less often saves a third of the simulations' CPU time. The long packages start first, so that none runs alone
 # at the end. On two cores, a third package runs while the others wait for timers.
 LONG_PACKAGES := ./cmd/busbw ./coordinator/measure ./worker/runner ./worker/gpu
-test: ## the quick tests, including the main job
-	GOGC=800 GOMEMLIMIT=1GiB .ci/count-skips go test -short -vet=off $(if $(filter 2,$(shell nproc)),-p 3) $(LONG_PACKAGES) ./... ./.ci/longtests
+PKG := $(LONG_PACKAGES) ./... ./.ci/longtests
+test: ## the quick tests, including the main job; PKG=./coordinator/pairs selects packages
+	GOGC=800 GOMEMLIMIT=1GiB .ci/count-skips go test -short -vet=off $(if $(filter 2,$(shell nproc)),-p 3) $(PKG)
 
 # Tests on this machine's GPUs. Without one, it reports that and runs nothing.
 test-gpu: build ## the tests that need a GPU

@@ -175,7 +175,7 @@ ci-nocgo: ## without cgo, the program compiles and its stubs refuse
 	CGO_ENABLED=0 go test -vet=off -run TestStubsRefuse ./worker/node
 
 # The releases are built from the git history.
-RELEASES := 89571d8 4f6211a 133c6168 9bd7c39f 70a2eeae 4ae88aaf 35fba721
+RELEASES := 89571d8 4f6211a 133c6168 9bd7c39f 70a2eeae 4ae88aaf 35fba721 5659901d
 .PHONY: test-releases
 test-releases: $(RELEASES:%=.cache/releases/busbw-%) ## workers and coordinators of earlier releases with this one
 	BUSBW_RELEASES=$(CURDIR)/.cache/releases go test -count=1 -vet=off -run TestEarlierReleases $(E2E)
@@ -317,7 +317,7 @@ test-histories-more: ## 400 histories of each command after those of CI
 SLOW_LINKS := TestLossyNode|TestPairsFindATinyLink|TestRunNamesStraggler|TestFaultsInLinks
 faults: build ## what happens when a node fails during a command (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 15m -v -run 'TestFaultMatrix|$(SLOW_LINKS)' $(E2E)
-	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup' $(E2E) -command-faults
+	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup|TestHeals' $(E2E) -command-faults
 
 # The coordinator's cost for these node counts: the table in docs/evidence/speed.md.
 SCALE := 128 512 2000
@@ -393,6 +393,12 @@ bench-peers: build ## speed beside Open MPI, MPICH and gloo
 bench-bare: build ## speed beside a bare exchange, and beside another build
 	go test -C worker/runner -count=1 -timeout 60m -run TestBesideBare -busbw $(CURDIR)/bin/busbw$(addprefix $(comma),$(abspath $(BEFORE))) $(BENCH)
 comma := ,
+
+# Real workers in network namespaces, on shaped links (docs/evidence/speed.md). BENCH=/4x2 selects rows, and WIRE takes the flags
+# -wire-rate, -wire-burst, -wire-bytes and -wire-tcp.
+.PHONY: bench-wire
+bench-wire: needs-wire build ## each algorithm's share of a link, beside Open MPI (root)
+	$(NORMAL_BUILD) go test -C $(E2E) -count=1 -vet=off -timeout 60m -run 'TestBenchWire$(BENCH)' -bench-wire $(WIRE)
 
 # What --algo auto chooses beside the best algorithm by name: shared memory, loopback,
 # limited links in network namespaces (root), and queue pairs in the laboratory.

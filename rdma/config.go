@@ -105,6 +105,7 @@ type PairConfig struct {
 	QPs        int // default 1
 	Depth      int // outstanding messages per queue pair; default 128, as in perftest
 	MaxSize    int // largest message in bytes; default 8 MiB
+	MTU        int // upper bound on the path MTU in bytes; default 4096, the largest
 	// Memory is a registered region, such as GPU memory, to use instead of host memory. It needs 2 × QPs ×
 	// MaxSize bytes, with MaxSize rounded up to whole pages. The caller closes it.
 	Memory *Region
@@ -120,7 +121,7 @@ func (c *PairConfig) normalize() error {
 		def, lo, hi int
 		what        string
 	}{{&c.QPs, 1, 1, maxQPs - 1, "queue pairs"}, {&c.Depth, 128, 1, 8192, "outstanding messages"},
-		{&c.MaxSize, 8 << 20, 1, 1 << 30, "bytes per message"}} {
+		{&c.MaxSize, 8 << 20, 1, 1 << 30, "bytes per message"}, {&c.MTU, 4096, 256, 4096, "bytes per packet"}} {
 		*x.v = cmp.Or(*x.v, x.def)
 		if *x.v < x.lo || *x.v > x.hi {
 			return fmt.Errorf("link test with %d %s; expected %d to %d", *x.v, x.what, x.lo, x.hi)

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 	"time"
 
 	"busbw/collectives"
@@ -30,6 +31,7 @@ type Pair struct {
 	source         []byte  // part of data; nil for GPU memory
 	target         []byte
 	inbox          []command
+	filledQPs      int // see FilledQPs
 
 	idleSince time.Time     // zero just after a completion
 	timeout   time.Duration // limit on the idle time
@@ -84,7 +86,8 @@ func (p *Pair) build() (err error) {
 			c.QPs, c.MaxSize, 2*half)
 	}
 	p.hello = p.dev.hello(c.Rank, c.Peer)
-	p.hello.Chunk, p.hello.Window = 1, 1 // unused, but must be valid
+	p.hello.MTU = min(p.hello.MTU, uint8(bits.Len(uint(c.MTU/256)))) // enum ibv_mtu
+	p.hello.Chunk, p.hello.Window = 1, 1                             // unused, but must be valid
 	p.hello.Addr, p.hello.Size, p.hello.RKey = p.data.Addr+uint64(half), uint64(half), p.data.RKey
 	rest := p.memory[:slots:slots]
 	for lane := range c.QPs + 1 {
@@ -115,6 +118,15 @@ func (p *Pair) Hello() []byte { return p.hello.Encode() }
 
 // Buffers returns the memory that this end sends from and receives into, or nil for PairConfig.Memory.
 func (p *Pair) Buffers() (source, target []byte) { return p.source, p.target }
+
+// FilledQPs returns how many queue pairs, from the first on, brought data to this end in the last round.
+func (p *Pair) FilledQPs() int { return p.filledQPs }
+
+// Offsets returns where in PairConfig.Memory a queue pair's messages leave and arrive.
+func (p *Pair) Offsets(v Verb, qp int) (from, into int64) {
+	isRead := v == Read // it copies the peer's target to this end's source
+	return int64(p.laneAddress(qp, isRead) - p.data.Addr), int64(p.laneAddress(qp, !isRead) - p.data.Addr)
+}
 
 // Connect connects to the other end, given the result of its Hello. Tests may run once both ends have connected.
 func (p *Pair) Connect(hello []byte) error {

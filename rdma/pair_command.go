@@ -41,6 +41,21 @@ func (t Test) Kind() string {
 	return t.Verb.String() + naming.Bandwidth
 }
 
+// PollsMemory reports whether the CPU watches the buffer for messages. Such a test cannot run in GPU memory.
+func (t Test) PollsMemory() bool { return t.Latency && t.Verb == Write }
+
+// filledQPs returns on how many of its queue pairs the active or the passive end gets data in a round.
+func (t Test) filledQPs(qps int, active bool) int {
+	bothWays := t.Bidirectional || t.Latency && t.Verb != Read
+	switch {
+	case !bothWays && active != (t.Verb == Read):
+		return 0
+	case t.Latency:
+		return 1
+	}
+	return min(qps, t.Count)
+}
+
 // ParseKind is the inverse of Test.Kind.
 func ParseKind(s string) (Test, error) {
 	for _, t := range testKinds() {

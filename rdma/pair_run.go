@@ -21,9 +21,10 @@ func (p *Pair) Run(t Test) ([]float64, error) {
 	if err := t.check(p.cfg.MaxSize); err != nil {
 		return nil, err
 	}
-	if t.Latency && t.Verb == Write && p.target == nil {
+	if t.PollsMemory() && p.target == nil {
 		return nil, p.peerError(fmt.Errorf("write latency is measured by polling memory, and the CPU cannot poll GPU memory: use send"))
 	}
+	p.filledQPs = t.filledQPs(p.cfg.QPs, true)
 	if err := p.prepare(t, t.Latency || t.Bidirectional); err != nil {
 		return nil, err
 	}
@@ -86,6 +87,7 @@ func (p *Pair) Serve() error {
 			return err
 		}
 		t := o.test
+		p.filledQPs = t.filledQPs(p.cfg.QPs, false)
 		if err := p.prepare(t, true); err != nil {
 			return err
 		}

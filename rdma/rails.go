@@ -314,9 +314,9 @@ func NamedRails(rails []Rail, names []string, ranks int) ([][]Rail, error) {
 		name := names[local%len(names)]
 		var own []int
 		for want := range strings.SplitSeq(name, "+") {
-			i := slices.IndexFunc(rails, func(r Rail) bool { return r.String() == want || r.HCA.Name == want })
+			i := slices.IndexFunc(rails, func(r Rail) bool { return r.hasName(want) })
 			if i < 0 {
-				return nil, fmt.Errorf("%w: rail %q (--rails) is not an active RDMA port here; the active ones are %v",
+				return nil, fmt.Errorf("%w: %q (--rails, or -d of busbw link) is not an active RDMA port here; the active ones are %v",
 					ErrSetting, want, rails)
 			}
 			if slices.Contains(own, i) || len(own) > 0 && rails[i].Port.LinkLayer != rails[own[0]].Port.LinkLayer {
@@ -333,4 +333,9 @@ func NamedRails(rails []Rail, names []string, ranks int) ([][]Rail, error) {
 		}
 	}
 	return out, nil
+}
+
+// hasName reports whether a user means this rail by NAME, NAME:PORT or :PORT.
+func (r Rail) hasName(name string) bool {
+	return name == r.HCA.Name || name == r.String() || name == fmt.Sprint(":", r.Port.Num)
 }

@@ -50,15 +50,17 @@ func (l *Link) Attributes(int) ([]Attributes, error)      { return nil, Availabl
 
 func (d *Device) RegisterGPU(GPUMemory) (*Region, error) { return nil, Available() }
 
-func NewPair(*Device, PairConfig) (*Pair, error)  { return nil, Available() }
-func (p *Pair) Buffers() (source, target []byte)  { return nil, nil }
-func (p *Pair) Hello() []byte                     { return nil }
-func (p *Pair) Connect([]byte) error              { return Available() }
-func (p *Pair) Attributes() ([]Attributes, error) { return nil, Available() }
-func (p *Pair) Run(Test) ([]float64, error)       { return nil, Available() }
-func (p *Pair) Serve() error                      { return Available() }
-func (p *Pair) End() error                        { return Available() }
-func (p *Pair) Close() error                      { return nil }
+func NewPair(*Device, PairConfig) (*Pair, error)     { return nil, Available() }
+func (p *Pair) Buffers() (source, target []byte)     { return nil, nil }
+func (p *Pair) FilledQPs() int                       { return 0 }
+func (p *Pair) Offsets(Verb, int) (from, into int64) { return 0, 0 }
+func (p *Pair) Hello() []byte                        { return nil }
+func (p *Pair) Connect([]byte) error                 { return Available() }
+func (p *Pair) Attributes() ([]Attributes, error)    { return nil, Available() }
+func (p *Pair) Run(Test) ([]float64, error)          { return nil, Available() }
+func (p *Pair) Serve() error                         { return Available() }
+func (p *Pair) End() error                           { return Available() }
+func (p *Pair) Close() error                         { return nil }
 
 // Bundle holds a rank's links, one per port.
 type Bundle struct{}

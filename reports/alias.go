@@ -24,6 +24,10 @@ type (
 	TraceEvent     = record.TraceEvent
 	Straggler      = record.Straggler
 	PairLimits     = record.PairLimits
+	Gap            = record.Gap
+	Gaps           = record.Gaps
+	CollectiveTest = record.CollectiveTest
+	PairPorts      = record.PairPorts
 	RunnerUp       = record.RunnerUp
 	Pair           = record.Pair
 	PortFault      = record.PortFault
@@ -458,3 +462,12 @@ type Fault = guard.Fault
 
 // Guard calls [guard.Run].
 func Guard(stage string, do func() error) error { return guard.Run(stage, do) }
+
+// The keys of [Gaps].
+const (
+	GapRDMA      = record.GapRDMA
+	GapGPUDirect = record.GapGPUDirect
+	GapFarPorts  = record.GapFarPorts
+	GapPorts     = record.GapPorts
+	GapScopes    = record.GapScopes
+)

@@ -47,7 +47,8 @@ A profile sets the limits that the nodes must reach (busbw profile list).
 --profile auto builds one from the hardware that most nodes have, and saves it
 with the reports. --network states the ports that were ordered.
 Without a profile, nodes are compared with each other, which needs at least five.
-On a node with GPUs, a profile without --join tests that node alone.
+On a node with GPUs, a profile without --join tests that node alone. Without
+any limits, that profile is auto.
 
 --only accepts the named nodes alone, as after a repair. It measures them with
 the nearest idle workers as partners, and replaces a partner that is faulty. The

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -8,27 +9,29 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/worker/agent"
 	"busbw/worker/node"
 	"busbw/worker/topo"
 )
 
 // takeThisNode makes a profile without --join test this machine as one node, if it has GPUs. Several local workers
-// would each be judged against the limits of a whole node, and reported as nodes.
+// would each be judged against the limits of a whole node, and reported as nodes. Without any limits, the profile is auto.
 func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err error) {
 	if f.cluster.join != nil {
 		return nil
 	}
-	gpus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
-	if ranks := len(gpus); ranks > 0 && f.profile.given() && !fl.Changed("local") {
-		if node.CountVendor(gpus, record.NVIDIA) > 0 {
-			if ranks, err = agent.DefaultRanks(ctx); err != nil {
-				return err
-			}
+	if f.isBare(fl) && countGPUs(ctx) > 0 {
+		if err := fl.Set("profile", profile.Auto); err != nil {
+			return err
 		}
-		f.local = fmt.Sprintf("1x%d", ranks)
+	}
+	if f.profile.given() && !fl.Changed("local") {
+		onBus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
+		if ranks := cmp.Or(countGPUs(ctx), node.CountVendor(onBus, record.NVIDIA), len(onBus)); ranks > 0 {
+			f.local = fmt.Sprintf("1x%d", ranks)
+		}
 	}
 	if f.cluster.host == "" {
 		f.cluster.host, err = os.Hostname()
@@ -36,11 +39,16 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err 
 	return err
 }
 
-// sayWhatAVerdictNeeds tells a user who gave neither nodes nor limits that the local workers are only a trial.
-func (f *acceptFlags) sayWhatAVerdictNeeds(fl *pflag.FlagSet, errs io.Writer) {
+// isBare reports whether the user gave neither nodes nor limits.
+func (f *acceptFlags) isBare(fl *pflag.FlagSet) bool {
 	hasNodes := f.cluster.join != nil || fl.Changed("local")
 	hasLimits := f.profile.given() || fl.Changed("min") || fl.Changed("min-both")
-	if !hasNodes && !hasLimits {
+	return !hasNodes && !hasLimits
+}
+
+// sayWhatAVerdictNeeds tells such a user that the local workers are only a trial.
+func (f *acceptFlags) sayWhatAVerdictNeeds(fl *pflag.FlagSet, errs io.Writer) {
+	if f.isBare(fl) {
 		terminal.Notice(errs, "this is only a trial on this machine. A verdict needs real nodes (--join), and either limits "+
 			"(--profile, or --min and --min-both) or at least five nodes. On a GPU node, --profile judges that node alone")
 	}

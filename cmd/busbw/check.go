@@ -43,6 +43,7 @@ type checkFlags struct {
 	profile       profileFlags
 	loadedProfile *profile.Profile  // nil without --profile
 	topologies    []record.Topology // that were compared with it
+	lostHosts     []string          // whose worker died before the command
 }
 
 func checkCommand() *cobra.Command {
@@ -154,7 +155,7 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 		return err
 	}
 	hasConclusion := f.format == fmtutil.TableFormat || f.format == fmtutil.JSONFormat
-	if what := f.unjudgedInCaptures(found); what != "" && !hasConclusion {
+	if what := f.unjudged(found); what != "" && !hasConclusion {
 		fmt.Fprintf(cmd.ErrOrStderr(), "busbw: %s: %s\n", conclusion.UnjudgedLabel, what)
 	}
 	if err := cmd.Context().Err(); err != nil {
@@ -208,6 +209,7 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 		return nil, err
 	}
 	found = append(found, verdict.UnusableWorkers(c.Workers(), c.Members())...)
+	f.lostHosts = verdict.UnjudgedHosts(c.LostHosts(), c.Members(), found)
 	n, answered := 0, 0
 	more, err := c.CheckNodes(ctx, ws, f.watch, f.rate, func(node string, err error) {
 		n++
@@ -221,6 +223,7 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 	if err == nil && f.loadedProfile != nil {
 		var hardware []record.Finding
 		hardware, f.loadedProfile, f.topologies = measure.CheckHardware(ctx, c, ws, f.loadedProfile)
+		f.loadedProfile.Enforce(more)
 		more = append(f.loadedProfile.Uncabled(f.topologies).Excuse(more), hardware...)
 	}
 	return append(found, more...), err
@@ -231,6 +234,7 @@ func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Fi
 	found, err := capture.CheckFiles(f.from, capture.CheckOptions{
 		Stdin: stdin, Gbps: f.rate, Compare: compareFact, Warn: func(warnings []string) { warn(errs, warnings) },
 	})
+	f.loadedProfile.Enforce(found)
 	found = launch.DiscountDownPorts(append(found, launch.CompareLinks(found)...))
 	return append(found, capture.DoubtOthers(found)...), err
 }

@@ -89,7 +89,7 @@ func TestCutLogPassesOnlyWithEvidence(t *testing.T) {
 			if want := status(0) + " gpu01; " + status(1) + " gpu02"; got != want || failed {
 				t.Errorf("got %q, failed %t, want %q for\n%s", got, failed, want, log)
 			}
-			if _, table := checkLog(t, log); strings.Contains(table, "not judged") != strings.Contains(got, "unverified") ||
+			if _, table := checkLog(t, log); !strings.Contains(table, "not judged") ||
 				strings.Contains(table, "ready for tests") == strings.Contains(got, "unverified") {
 				t.Errorf("%s gives\n%s", log, table)
 			}
@@ -101,12 +101,61 @@ func TestCutLogPassesOnlyWithEvidence(t *testing.T) {
 	}
 }
 
+func TestStepsAfterTheInitialization(t *testing.T) {
+	const (
+		channel, send = "1I Channel 00/0 : 0[0] -> 1[0] [send] via NET/IB/0", "1I Channel 00/1 : 0[0] -> 1[1] via P2P/CUMEM"
+		shm, rings    = "1I Channel 00 : 0[0] -> 1[1] via SHM/direct/direct", "1I Connected all rings"
+		destroy       = "1I comm 0x1 rank 0 nranks 2 - Destroy COMPLETE"
+	)
+	for _, c := range []struct {
+		lines     []string
+		status    string
+		namesRest bool
+	}{
+		{nil, "passed", true},
+		{[]string{channel}, "unverified", false},
+		{[]string{"1I CollNet 00/0 : 0 [receive] via COLLNET/SHARP/0/GDRDMA"}, "unverified", false},
+		{[]string{shm, shm}, "unverified", false},
+		{[]string{channel, rings, channel}, "unverified", false},
+		{[]string{channel, "1I comm 0x1 - Abort COMPLETE"}, "unverified", false},
+		{[]string{channel, "gpu01:9:9 [0] NCCL INFO Connected all rings"}, "unverified", false},
+		{[]string{channel, "gpu01:7:9 [1] NCCL INFO Connected all rings"}, "unverified", false},
+		{[]string{channel, rings, send, shm}, "passed", true},
+		{[]string{channel, "1I Connected NVLS tree"}, "passed", true},
+		{[]string{channel, "1I Connected binomial trees"}, "passed", true},
+		{[]string{destroy, "1" + initComplete}, "passed", true},
+		{[]string{"gpu01:9:9 [1] NCCL INFO" + channel[2:], destroy}, "passed", false},
+		{[]string{channel, rings, destroy}, "passed", false},
+		{[]string{channel, logRow + logSummary}, "passed", false},
+	} {
+		files := map[string]string{"job.log": jobLines("1"+initComplete) + jobLines(c.lines...)}
+		status, failed := statusesOf(t, files)
+		table, _, _ := runCheck(t, files)
+		if status != c.status+" -" || failed || strings.Contains(table, "the rest of the job") != c.namesRest {
+			t.Errorf("%q: want %s, and the rest named: %t\n%s", c.lines, c.status, c.namesRest, table)
+		}
+	}
+}
+
+func TestSavedPortsThatDoNotSuffice(t *testing.T) {
+	for want, files := range map[string]map[string]string{
+		"passed n1; unverified n2":        {"n1": savedGPU + savedPort, "n2": savedGPU},
+		"passed n1; passed n2; passed n3": {"n1": savedGPU + savedPort, "n2": savedGPU, "n3": savedGPU},
+		"unverified -":                    {"all": strings.Repeat("=== Devices ===\n"+savedPort, 2)},
+	} {
+		if got, failed := statusesOf(t, files); got != want || failed {
+			t.Errorf("%v: got %q, want %q", files, got, want)
+		}
+	}
+}
+
 func TestCheckTakesTheOutcomeFromImport(t *testing.T) {
 	const (
 		ready1, ready2 = "1" + initComplete, "2" + initComplete
 		memlock        = "2W Call to ibv_reg_mr failed with error Cannot allocate memory"
 		ranks          = "# Rank 0 Pid 7 on gpu01 device 0 [0x01] H100\n# Rank 1 Pid 7 on gpu02 device 0 [0x01] H100"
 		banner         = "# nThread 1 nGpus 1 minBytes 8 maxBytes 8 step: 2(factor) warmup iters: 5 iters: 20 validation: 1"
+		ecc            = "uncorrectable ECC error encountered"
 		both, second   = "passed gpu01; passed gpu02", "passed gpu01; unverified gpu02"
 		neither        = "unverified gpu01; unverified gpu02"
 	)
@@ -126,6 +175,12 @@ func TestCheckTakesTheOutcomeFromImport(t *testing.T) {
 			findingid.GPUDirect, false},
 		{[]string{ready1, ready2, "Segmentation fault (core dumped)"}, neither, findingid.NCCLMessage, true},
 		{[]string{"1I comm 0x1 rank 0 nranks 2 - COMPLETE", "2I AllReduce: 8 Bytes -> Algo RING proto LL"}, both, "", false},
+		{[]string{ready1, ready2, "[rank1]: RuntimeError: CUDA error: " + ecc}, neither, findingid.GPUMemory, true},
+		{[]string{ready1, ready2, "2W Cuda failure '" + ecc + "'"}, "passed gpu01; failed gpu02", findingid.GPUMemory, true},
+		{[]string{banner, ranks, ready1, ready2, logRow + logSummary, "CUDA error: " + ecc}, neither, findingid.GPUMemory, true},
+		{[]string{ready1, ready2, "2W Cuda failure 'uncorrectable NVLink error detected'"}, second, findingid.TestFailure, true},
+		{[]string{ready1, ready2, "gpu02: Test CUDA failure common.cu:9 '" + ecc + "'"}, "passed gpu01; failed gpu02", findingid.GPUMemory, true},
+		{[]string{ready1, ready2, "2I Channel 00/0 : 1[0] -> 0[0] [send] via NET/IB/0"}, neither, "", false},
 		{[]string{ready1, ready2, "wandb: Connection refused"}, both, "", false},
 		{[]string{"[rank1]:[W901 10:00:00.1 socket.cpp:4] [c10d] The client socket has failed to connect (111 - Connection refused)",
 			"1I NCCL version 2.27.5", "2I NCCL version 2.27.5"}, neither, "", false},
@@ -300,13 +355,14 @@ func TestRepeatedOutputBelowAHeadingThatIsNoNode(t *testing.T) {
 	down := strings.NewReplacer("Active", "Down", "LinkUp", "Polling").Replace(savedPort)
 	working := strings.ReplaceAll(savedPort, "mlx5_0", "mlx5_1")
 	for text, want := range map[string]string{
-		"=== castor ===\n" + savedPort + "=== pollux ===\n" + down + working:   "failed -",
-		"=== before ===\n" + savedPort + "=== after ===\n" + down + working:    "failed -",
-		"=== n1 ===\n" + savedPort + "=== pollux ===\n" + savedPort + savedXid: "unverified n1",
-		"=== n1 ===\n" + savedPort + "=== after ===\n" + savedPort + savedXid:  "failed n1",
-		"=== n1 ===\n" + savedPort + "--- again ---\n" + savedPort + savedXid:  "failed n1",
-		"=== n1 ===\n" + savedPort + "=== errors ===\n" + savedXid:             "failed n1",
-		"=== n1 ===\n" + savedPort + "=== other ===\n" + working + savedXid:    "failed n1",
+		"=== castor ===\n" + savedPort + "=== pollux ===\n" + down + working:      "passed castor; failed pollux",
+		"=== before ===\n" + savedPort + "=== after ===\n" + down + working:       "failed -",
+		"=== n1 ===\n" + savedPort + "=== pollux ===\n" + savedPort + savedXid:    "passed n1; failed pollux",
+		"=== n1 ===\n" + savedPort + "=== the other ===\n" + savedPort + savedXid: "unverified n1",
+		"=== n1 ===\n" + savedPort + "=== after ===\n" + savedPort + savedXid:     "failed n1",
+		"=== n1 ===\n" + savedPort + "--- again ---\n" + savedPort + savedXid:     "failed n1",
+		"=== n1 ===\n" + savedPort + "=== errors ===\n" + savedXid:                "failed n1",
+		"=== n1 ===\n" + savedPort + "=== other ===\n" + working + savedXid:       "failed n1",
 	} {
 		if got, failed := statusesOf(t, map[string]string{"all": text}); got != want || !failed {
 			t.Errorf("got %q, failed %t, want %q for\n%s", got, failed, want, text)

@@ -15,6 +15,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/textfmt"
+	"busbw/worker/capture"
 )
 
 // formats returns the output formats of busbw check.
@@ -56,8 +57,17 @@ func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 
 func (f *checkFlags) conclude(found []record.Finding, next string) conclusion.Conclusion {
 	end := conclusion.FromFindings(found, next)
-	end.AddUnjudged(f.unjudgedInCaptures(found))
+	end.AddUnjudged(f.unjudged(found))
 	return end
+}
+
+// unjudged returns what the check could not judge in saved output or in a cluster, or "".
+func (f *checkFlags) unjudged(found []record.Finding) string {
+	var c conclusion.Conclusion
+	c.AddUnjudged(capture.UnjudgedRest(found))
+	c.AddUnjudged(f.unjudgedInCaptures(found))
+	c.AddUnjudged(accept.DescribeLost(f.lostHosts))
+	return c.Unjudged
 }
 
 func (f *checkFlags) statuses(found []record.Finding) []accept.NodeStatus {

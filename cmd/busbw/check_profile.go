@@ -43,6 +43,7 @@ func (f *checkFlags) withHardware(found []record.Finding, n *node.Node, o check.
 	}
 	f.topologies = []record.Topology{n.TopologyWith(o.Settings)}
 	f.loadedProfile = f.loadedProfile.For(profile.FoundInTopologies(f.topologies))
+	f.loadedProfile.Enforce(found)
 	found = f.loadedProfile.Uncabled(f.topologies).Excuse(found)
 	return slices.Concat(found, f.loadedProfile.CheckHardware(f.topologies[0]), f.loadedProfile.HardwareWarnings())
 }

@@ -42,8 +42,9 @@ compared.
 Two directories of busbw accept get a summary instead: what differs, the rows of
 their screens side by side, and the nodes whose status changed.
 
-Exit status: 0 success; 1 error, or under --fail-if a size with too few launches;
-2 usage error; 3 wrong or impossible data, or a regression under --fail-if.`,
+Exit status: 0 success; 1 error, or under --fail-if a size with too few launches,
+or a loss that noise keeps from being significant; 2 usage error; 3 wrong or
+impossible data, or under --fail-if a regression or a crash.`,
 		Example: `  busbw compare before.jsonl.zst after.jsonl.zst
   busbw compare acceptance/before acceptance/after
   busbw compare old=all.log#1 new=all.log#2
@@ -72,7 +73,7 @@ Exit status: 0 success; 1 error, or under --fail-if a size with too few launches
 }
 
 func (f *compareFlags) run(out, errs io.Writer, args []string) error {
-	o, gate, err := f.parse()
+	o, threshold, err := f.parse()
 	if err != nil {
 		return usageError{err}
 	}
@@ -100,6 +101,7 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 		sides, from = append(sides, s), append(from, a)
 	}
 	inputs.MakeLabelsUnique(sides, from)
+	noteOmittedNetwork(errs, from)
 	c, err := compare.Compare(sides, o)
 	if f.failIf != "" && errors.Is(err, compare.ErrLost) {
 		fmt.Fprintln(errs, "busbw: regression:", textfmt.SanitizeText(err.Error()))
@@ -108,6 +110,24 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
+	var gate compare.Gate
+	sharesSetting := len(c.Sides) == len(sides)
+	if f.failIf != "" && sharesSetting {
+		gate = compare.ApplyGate(c, threshold)
+	} else {
+		gate.Conclusion = c.Conclude()
+	}
+	if err := f.write(out, errs, c, &gate); err != nil {
+		return err
+	}
+	if f.failIf != "" && !sharesSetting {
+		return fmt.Errorf("--fail-if: %w: the inputs share no setting; choose one run of each, as FILE#2", compare.ErrNothingInCommon)
+	}
+	return gateError(errs, &gate)
+}
+
+// write prints a comparison. What its format has no place for goes to errs.
+func (f *compareFlags) write(out, errs io.Writer, c *compare.Comparison, gate *compare.Gate) (err error) {
 	if f.format == fmtutil.HTMLFormat {
 		err = render.WriteComparison(out, c.Overview())
 	} else {
@@ -116,37 +136,31 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
-	switch end := c.Conclude(); {
+	switch end := &gate.Conclusion; {
 	case f.format == fmtutil.TableFormat:
-		if err := end.Write(out); err != nil {
-			return err
-		}
+		return end.Write(out)
 	case end.Unjudged != "" && (f.format == fmtutil.JSONFormat || f.format == fmtutil.CSVFormat): // these have no conclusion
 		fmt.Fprintln(errs, "busbw: not judged:", end.Unjudged)
 	}
-	if f.failIf != "" && len(c.Sides) > len(sides) {
-		return fmt.Errorf("--fail-if: %w: the inputs share no setting; choose one run of each, as FILE#2", compare.ErrNothingInCommon)
+	if gate.Hidden != "" {
+		fmt.Fprintln(errs, "busbw: note:", gate.Hidden)
 	}
-	return f.verdict(errs, c, gate)
+	return nil
 }
 
 // withPage adds the HTML page, which package render writes, to the formats of package compare.
 func withPage(formats []string) []string { return append(formats, fmtutil.HTMLFormat) }
 
-// verdict returns the error that sets the exit status of a comparison.
-func (f *compareFlags) verdict(errs io.Writer, c *compare.Comparison, gate float64) error {
-	var found []string
-	if f.failIf != "" {
-		found = c.Regressions(gate)
-	}
-	for _, r := range found {
+// gateError prints the regressions, and returns the error that sets the exit status of a comparison.
+func gateError(errs io.Writer, gate *compare.Gate) error {
+	for _, r := range gate.Regressions {
 		fmt.Fprintln(errs, "busbw: regression:", r)
 	}
-	if end := c.Conclude(); len(found) > 0 || end.Failed() {
+	switch {
+	case gate.Conclusion.Failed():
 		return errFound
-	}
-	if why := c.Untested(); f.failIf != "" && why != "" {
-		return errors.New("--fail-if: " + why)
+	case gate.Undecided != "":
+		return errors.New("--fail-if: " + gate.Undecided)
 	}
 	return nil
 }

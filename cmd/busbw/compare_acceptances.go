@@ -6,10 +6,12 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/accept/diff"
 	"busbw/reports/compare"
 	"busbw/reports/inputs"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -62,6 +64,7 @@ func (f *compareFlags) compareAcceptances(out, errs io.Writer, pair *acceptanceP
 	if f.summarizes() {
 		err = diff.Formats().Write(out, f.format, c)
 	} else {
+		noteOmittedNetwork(errs, pair.dirs)
 		err = f.writeMeasurements(out, pair, o)
 	}
 	end := c.Conclude()
@@ -93,4 +96,18 @@ func (f *compareFlags) writeMeasurements(out io.Writer, pair *acceptancePair, o 
 		return err
 	}
 	return c.Render(out, f.format)
+}
+
+// noteOmittedNetwork says that a comparison of measurements lacks the network of rack acceptances, and how to see it.
+func noteOmittedNetwork(errs io.Writer, args []string) {
+	files := sliceutil.Map(inputs.NetworkFiles(args), textfmt.ShellQuote)
+	if len(files) == 0 {
+		return
+	}
+	command := "busbw compare"
+	if len(files) == 1 {
+		command = "busbw report"
+	}
+	fmt.Fprintln(errs, "busbw: note: the collectives over a rack's network are not included; for those, run:",
+		command, textfmt.Printable(strings.Join(files, " ")))
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/compare"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // acceptInto accepts simulated nodes, and returns the screen.
@@ -141,4 +143,25 @@ func TestCompareAcceptancesOfReleases(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestCSVOfRacksNamesTheNetwork(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/releases/5659901d/acceptance")); err != nil {
+		t.Fatal(err)
+	}
+	network := filepath.Join(dir, store.NetworkFile)
+	expect := func(f compareFlags, named bool) {
+		t.Helper()
+		var errs strings.Builder
+		f.margin = "2%"
+		if err := f.run(io.Discard, &errs, []string{dir, dir}); strings.Contains(errs.String(), network) != named {
+			t.Errorf("%s, --fail-if %q: %v, %q; expected a note: %t", f.format, f.failIf, err, &errs, named)
+		}
+	}
+	expect(compareFlags{format: "csv"}, false)
+	clitest.WriteFile(t, network, "")
+	expect(compareFlags{format: "csv"}, true)
+	expect(compareFlags{format: "json", failIf: "slower=5%"}, true)
+	expect(compareFlags{format: "table"}, false)
 }

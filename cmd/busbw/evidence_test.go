@@ -314,12 +314,13 @@ func writeSavedOutput(t *testing.T, dir string) {
 	}
 }
 
-// jobLog returns what NCCL logs on two nodes, up to the end of its initialization.
+// jobLog returns what NCCL logs on two nodes, up to its shutdown.
 func jobLog() (lines []string) {
 	for _, message := range []string{
 		"Bootstrap : Using eth0:10.0.0.%[1]d<0>", "NET/IB : Using [0]mlx5_0:1/IB [RO]; OOB eth0:10.0.0.%[1]d<0>",
 		"comm 0x1 rank %[1]d nranks 2 cudaDev 0 nvmlDev 0 busId 18000 commId 0x2 - Init START",
 		"comm 0x1 rank %[1]d nranks 2 cudaDev 0 nvmlDev 0 busId 18000 commId 0x2 - Init COMPLETE",
+		"Channel 00/0 : 0[0] -> 1[0] [send] via NET/IB/0/GDRDMA", "Connected all rings", "comm 0x1 rank %[1]d - Destroy COMPLETE",
 	} {
 		for node := range 2 {
 			lines = append(lines, fmt.Sprintf("gpu%[1]d:7:8 [0] NCCL INFO "+message, node))
@@ -334,8 +335,8 @@ func writeJobLog(t *testing.T, dir string) {
 
 func cutJobLog(t *testing.T, rng *rand.Rand, dir string) string {
 	lines := jobLog()
-	clitest.WriteFile(t, filepath.Join(dir, "in"), strings.Join(lines[:len(lines)-1-rng.IntN(4)], "\n"))
-	return "not judged.*gpu1"
+	clitest.WriteFile(t, filepath.Join(dir, "in"), strings.Join(lines[:len(lines)-1-rng.IntN(10)], "\n"))
+	return `not judged.*gpu(1|\[0-1\])`
 }
 
 func writeFabric(t *testing.T, dir string) {
@@ -464,7 +465,7 @@ type lesserPath func(r *record.Result) string
 
 func toTCP(r *record.Result) string {
 	r.Link, r.Verbs, r.Limit = record.LinkTCP, nil, nil
-	r.Notes = append(r.Notes, record.TCPFallbackNote+"node 1 cannot use RDMA: no port can be used")
+	r.Gaps = record.Gaps{record.GapRDMA: "node 1 cannot use RDMA: no port can be used"}
 	return "RDMA ports"
 }
 
@@ -474,7 +475,7 @@ func toHost(r *record.Result) string {
 }
 
 func withoutGPUDirect(r *record.Result) string {
-	r.Notes = append(r.Notes, record.NoGPUDirectNote+"mlx5_0:1: no dma-buf")
+	r.Gaps = record.Gaps{record.GapGPUDirect: "mlx5_0:1: no dma-buf"}
 	return toHost(r)
 }
 
@@ -649,7 +650,7 @@ func TestMembersAndTopoNameLostWorkers(t *testing.T) {
 		all := append([]cluster.Member{alive}, c.others...)
 		statuses := sliceutil.Map(all, func(m cluster.Member) memberStatus { return memberStatus{Member: m} })
 		var r topoReport
-		r.addUnqueried(all)
+		r.addUnqueried(all, lostHosts(all))
 		for _, asJSON := range []bool{false, true} {
 			if status := statusOf(cmp.Or(printMembers(io.Discard, statuses, asJSON), checkAnswers(statuses))); status != c.members {
 				t.Errorf("%s: members exits with %d", name, status)

@@ -39,6 +39,7 @@ type clusterFlags struct {
 	noConfig          bool              // --config "": read no configuration file
 	slurmFlags        string            // under Slurm: the flags that repeat this setup in another step
 	step              slurm.Step        // under Slurm: the step that a suggested command starts again
+	onlyTask          bool              // under Slurm: the step has one node, for which busbw has set --local
 	joinWait          time.Duration     // how long to wait for a seed; 0: the default
 	awaitName         bool              // a seed's name may not resolve yet
 	command           string            // name of the command

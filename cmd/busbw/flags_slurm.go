@@ -111,7 +111,7 @@ func (c *clusterFlags) runOnlyTask(cmd *cobra.Command, step slurm.Step, run func
 	if err != nil {
 		return err
 	}
-	c.host = step.FirstHost
+	c.host, c.onlyTask = step.FirstHost, true
 	if err := cmd.Flags().Set("local", fmt.Sprintf("1x%d", max(ranks, 2))); err != nil { // a single rank has no peer
 		return err
 	}

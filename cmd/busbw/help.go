@@ -58,7 +58,7 @@ func commonFlags(cmd *cobra.Command) []string {
 		"busbw sweep":  "join secret-file nodes ngpus engine env op split scope minbytes maxbytes sizes budget format output resume",
 		"busbw pairs":  "join secret-file nodes from profile network min only format",
 		"busbw check":  "join secret-file from profile network all format",
-		"busbw link":   "join secret-file test bytes all min format",
+		"busbw link":   "join secret-file test bytes all ib-dev use_cuda min format",
 		"busbw watch":  "join secret-file from soak every output",
 		"busbw plan":   "profile network like nodes op sizes what-if example format",
 		"busbw worker": "join secret-file",

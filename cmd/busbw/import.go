@@ -160,6 +160,7 @@ func (im *importer) read(name string) error {
 // show prints the results, the limits and the conclusion. output is the results file, or "".
 func (im *importer) show(files []string, output string) error {
 	out, errs, format := im.out, im.errs, im.format
+	verdict.SetStatedLineRates(im.profile, im.shown, im.unshown)
 	loaded := imports.Loaded{Records: slices.Concat(im.shown, im.unshown), Ends: im.ends}
 	loaded.Results = record.WithoutRetried(record.WithoutIncidents(loaded.Records))
 	limits := verdict.ByProfile(im.profile, loaded.Results)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ import (
 type linkFlags struct {
 	placeFlags
 	measure.LinkOptions
+	perftest  perftestFlags
 	format    string
 	tests     []string
 	size      size
@@ -36,7 +38,7 @@ type linkFlags struct {
 }
 
 func linkCommand() *cobra.Command {
-	f := linkFlags{size: 64 << 10}
+	f := linkFlags{size: 64 << 10, duration: time.Second / 2}
 	cmd := &cobra.Command{
 		Use:   "link [MEMBER MEMBER]",
 		Short: "Measure the RDMA link between two nodes, or between all neighbours",
@@ -45,19 +47,27 @@ from a single terminal. Name the members by host, or by the ID that busbw member
 names, each node is tested with the next one in a ring, and disjoint pairs run at once.
 Latency is half the round trip, or the full round trip for a read.
 
-Every member needs an active RDMA port; there is no fallback to TCP. One-letter flags are those of
-perftest. NCCL_IB_* variables apply as in busbw run.
+Every member needs an active RDMA port; there is no fallback to TCP. The flags of perftest
+apply to both ends, and one that is not supported is refused with the reason. NCCL_IB_*
+variables apply as in busbw run, unless a flag overrides them.
+
+With --use_cuda or --memory gpu, the NICs read and write GPU memory (GPUDirect RDMA), and the data
+is validated. There is no fallback to host memory. The default latency test is then send_lat.
 
 Exit status: 0 success; 1 error, or --min without a bandwidth test; 2 usage error;
-3 --min was missed.`,
+3 --min was missed, or data was wrong.`,
 		Example: `  busbw link --join 10.0.0.1 --secret-file key gpu1 gpu2
   busbw link --join 10.0.0.1 --secret-file key -a --test write_bw,read_bw -q 4
   busbw link --join 10.0.0.1 --secret-file key --test write_lat -s 8 -D 60s
+  busbw link --join 10.0.0.1 --secret-file key -d mlx5_0 -x 3 -F --report_gbits --use_cuda 0
   busbw link                                # two workers on this machine, in loopback`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.Members = args
 			if cmd.Flags().Changed("all") && cmd.Flags().Changed("bytes") {
 				return usageError{errors.New("-a and -s cannot be combined")}
+			}
+			if err := f.resolvePerftest(cmd.Flags()); err != nil {
+				return usageError{err}
 			}
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
@@ -83,8 +93,11 @@ Exit status: 0 success; 1 error, or --min without a bandwidth test; 2 usage erro
 	fl.IntVarP(&f.Depth, "tx-depth", "t", 128, "outstanding messages per queue pair")
 	fl.BoolVarP(&f.both, "bidirectional", "b", false, "send in both directions at once in bandwidth tests")
 	fl.IntVarP(&f.count, "iters", "n", 0, "messages per round (0: automatic)")
-	fl.DurationVarP(&f.duration, "time", "D", time.Second/2, "time per size; the time of every round or message is stored")
+	fl.VarP((*secondsOrDuration)(&f.duration), "time", "D",
+		"time per size, as a `duration` or in seconds; the time of every round or message is stored")
 	keepFormerName(fl, "duration", "time") // as in perftest
+	f.addPerftestFlags(fl)
+	cmd.SetFlagErrorFunc(perftestFlagError)
 	f.local = "2x1"
 	f.cluster.add(cmd)
 	f.addWaitFlags(fl)
@@ -100,6 +113,9 @@ Exit status: 0 success; 1 error, or --min without a bandwidth test; 2 usage erro
 // pairTests validates the flags and returns the tests in the order in which they run.
 func (f *linkFlags) pairTests() ([]launch.PairTest, error) {
 	switch {
+	case len(f.Members) == 1:
+		return nil, errors.New("give two members, or none for all neighbours; " +
+			"instead of perftest's server, start busbw worker on both nodes, and pass the address of one to --join")
 	case len(f.Members) != 0 && len(f.Members) != 2:
 		return nil, fmt.Errorf("give two members, or none for all neighbours, not %d", len(f.Members))
 	case f.cluster.join == nil && len(f.Members) > 0:
@@ -134,6 +150,9 @@ func (f *linkFlags) pairTests() ([]launch.PairTest, error) {
 		if err != nil {
 			return nil, err
 		}
+		if f.GPU != nil && t.PollsMemory() {
+			return nil, fmt.Errorf("%s cannot run in GPU memory, as in perftest: the CPU polls its buffer; use send_lat or read_lat", kind)
+		}
 		for _, n := range f.sizes(t.Latency) {
 			tests = append(tests,
 				launch.PairTest{Kind: kind, Both: f.both && !t.Latency, Size: n, Count: f.count, Seconds: f.duration.Seconds()})
@@ -157,12 +176,14 @@ func (f *linkFlags) sizes(latency bool) (out []int) {
 
 func (f *linkFlags) run(ctx context.Context, out, errs io.Writer) (err error) {
 	if f.Settings, f.Notes, err = settings.Environ(); err == nil {
+		maps.Copy(f.Settings, f.perftest.variables)
+		f.Given = slices.Sorted(maps.Keys(f.perftest.variables))
 		_, _, err = rdma.ParseSettings(f.Settings)
 	}
 	if err != nil {
 		return usageError{err}
 	}
-	show := &linkScreen{out: out, live: f.format == fmtutil.TableFormat}
+	show := &linkScreen{out: out, live: f.format == fmtutil.TableFormat, gbits: f.perftest.gbits}
 	f.Row = show.row
 	got, end := measure.Link(ctx, f.setup(errs), f.LinkOptions)
 	return f.show(out, errs, got, end)

@@ -15,9 +15,10 @@ import (
 
 // linkScreen prints a row for each link test as soon as it is measured.
 type linkScreen struct {
-	out  io.Writer
-	live bool
-	op   string // of the previous row; a new operation gets a heading
+	out   io.Writer
+	live  bool
+	gbits bool   // bandwidths are in Gb/s
+	op    string // of the previous row; a new operation gets a heading
 }
 
 // linkColumn is a column of a linkScreen.
@@ -28,7 +29,7 @@ type linkColumn struct {
 	cell     func(r *record.Result, s *stats.Stats) string
 }
 
-func linkColumns(latency bool) []linkColumn {
+func linkColumns(latency, gbits bool) []linkColumn {
 	p := func(share float64) func(*record.Result, *stats.Stats) string {
 		return func(r *record.Result, _ *stats.Stats) string {
 			if v, ok := stats.Percentile(r.Seconds, share); ok {
@@ -52,8 +53,12 @@ func linkColumns(latency bool) []linkColumn {
 		}
 	}
 	rate := func(r *record.Result, s *stats.Stats) float64 { return float64(r.Bytes) / s.Median / 1e9 }
+	unit, scale := "GB/s", 1.0
+	if gbits {
+		unit, scale = "Gb/s", 8
+	}
 	return []linkColumn{
-		{"GB/s", 9, 0, func(r *record.Result, s *stats.Stats) string { return textfmt.Rate(rate(r, s)) }},
+		{unit, 9, 0, func(r *record.Result, s *stats.Stats) string { return textfmt.Rate(scale * rate(r, s)) }},
 		interval,
 		{"SHARE", 8, 0, func(r *record.Result, s *stats.Stats) string {
 			if r.Limit == nil || r.Limit.GBps <= 0 {
@@ -61,7 +66,7 @@ func linkColumns(latency bool) []linkColumn {
 			}
 			return textfmt.Percent(rate(r, s) / r.Limit.GBps)
 		}},
-		{"MESSAGES/s", 12, 0, func(_ *record.Result, s *stats.Stats) string { return fmt.Sprintf("%.3g M", 1e-6/s.Median) }},
+		{"MESSAGES/s", 12, 0, func(_ *record.Result, s *stats.Stats) string { return textfmt.Rate(1e-6/s.Median) + " M" }},
 	}
 }
 
@@ -70,7 +75,7 @@ func (s *linkScreen) row(r record.Result) {
 		return
 	}
 	term := terminal.For(s.out)
-	columns := slices.DeleteFunc(linkColumns(strings.HasSuffix(r.Op, naming.Latency)),
+	columns := slices.DeleteFunc(linkColumns(strings.HasSuffix(r.Op, naming.Latency), s.gbits),
 		func(c linkColumn) bool { return c.minWidth > term.Width })
 	room := term.Width - 10
 	for _, c := range columns {
@@ -92,6 +97,9 @@ func (s *linkScreen) row(r record.Result) {
 			queuePairs += "s"
 		}
 		head := fmt.Sprintf("%s, %s, depth %s", r.Op, queuePairs, r.Config["depth"])
+		if r.InGPU() {
+			head += ", GPU memory"
+		}
 		if r.Limit != nil {
 			head += fmt.Sprintf("; SHARE is of the limit: %s (%s)", r.Limit, r.Limit.How)
 		}
@@ -104,4 +112,7 @@ func (s *linkScreen) row(r record.Result) {
 	}
 	pair := textfmt.Printable(strings.Join(r.Hosts, " - "))
 	line(pair, textfmt.Size(r.Bytes), func(c linkColumn) string { return c.cell(&r, &st) })
+	if r.HasWrongData() {
+		terminal.Notice(s.out, fmt.Sprintf("  WRONG data: %d bytes differ", *r.Wrong))
+	}
 }

@@ -13,14 +13,29 @@ import (
 
 func TestLinkFlags(t *testing.T) {
 	for args, want := range map[string]string{
-		"--test write_bx": "expected one of write_bw, write_lat, read_bw, read_lat, send_bw, send_lat",
-		"a":               "give two members",
-		"a b":             "member names require --join",
-		"-a -s 8":         "cannot be combined",
-		"-q 128":          "expected 1 to 127 queue pairs",
-		"-D -1s":          "expected 0s to 24h",
-		"-s 2G":           "expected 1 B to 1 GiB",
-		"--format x":      "unknown format",
+		"--test write_bx":               "expected one of write_bw, write_lat, read_bw, read_lat, send_bw, send_lat",
+		"a":                             "give two members",
+		"a b":                           "member names require --join",
+		"-a -s 8":                       "cannot be combined",
+		"-q 128":                        "expected 1 to 127 queue pairs",
+		"-D -1s":                        "expected 0s to 24h",
+		"-s 2G":                         "expected 1 B to 1 GiB",
+		"--format x":                    "unknown format",
+		"-D 86401":                      "-D 24h0m1s",
+		"--duration=soon":               "expected seconds",
+		"-d a --rails b":                "cannot be combined",
+		"-d a,b":                        "expected one device",
+		"-i 0":                          "from 1 to 255",
+		"-m 1500":                       "expected 256,",
+		"-x 256":                        "--gid-index",
+		"--tclass=256":                  "--tclass",
+		"--memory auto":                 "expected host or gpu",
+		"--use_cuda=-1":                 "CUDA device",
+		"--use_cuda 0 --memory host":    "cannot be combined",
+		"--memory gpu --test write_lat": "use send_lat",
+		"-FR":                           "without rdma_cm",
+		"--use_cuda_bus_id=0:1":         "--memory gpu",
+		"--use_cud 0":                   "did you mean --use_cuda",
 	} {
 		root := rootCommand()
 		root.SetArgs(append([]string{"link"}, strings.Fields(args)...))
@@ -56,7 +71,7 @@ func TestLinkRows(t *testing.T) {
 		s.row(record.Result{Op: "write_bw", Bytes: 1 << 20, Seconds: []float64{1e-4, 1e-4, 1e-4, 1e-4, 1e-4, 1e-4},
 			Hosts: hosts, Limit: &record.Limit{GBps: 20}})
 		s.row(record.Result{Op: "write_lat", Bytes: 8, Seconds: []float64{1e-6, 2e-6}, Hosts: hosts})
-		for _, want := range []string{"1 MiB    10.49   0.0 %    52 %      0.01 M", "1.500 µs       —          —"} {
+		for _, want := range []string{"1 MiB    10.49   0.0 %    52 %     0.010 M", "1.500 µs       —          —"} {
 			if !strings.Contains(b.String(), want) {
 				t.Errorf("no %q in\n%s", want, b.String())
 			}
@@ -65,6 +80,28 @@ func TestLinkRows(t *testing.T) {
 			if n := utf8.RuneCountInString(line) - 1; n > width && strings.Contains(line, "~") {
 				t.Errorf("%d columns of %d: %s", n, width, line)
 			}
+		}
+	}
+}
+
+func TestLinkRowsInGbits(t *testing.T) {
+	var b bytes.Buffer
+	s := &linkScreen{out: &b, live: true, gbits: true}
+	s.row(record.Result{Op: "write_bw", Bytes: 1e6, Seconds: []float64{1e-4}, Limit: &record.Limit{GBps: 20}})
+	for _, want := range []string{"Gb/s", " 80.00 ", " 50 %"} {
+		if !strings.Contains(b.String(), want) {
+			t.Errorf("no %q in\n%s", want, &b)
+		}
+	}
+}
+
+func TestLinkWithWrongData(t *testing.T) {
+	for wrong, want := range []int{exitOK, exitFound} {
+		r := record.Result{Verb: record.LinkVerb, Op: "write_bw", Bytes: 1e6, Seconds: []float64{1e-4}, Wrong: new(int64(wrong))}
+		var b bytes.Buffer
+		err := (&linkFlags{format: "table"}).show(&b, &b, measure.Outcome{Results: []record.Result{r}}, nil)
+		if got := statusOf(err); got != want {
+			t.Errorf("%d wrong bytes: exit status %d\n%s", wrong, got, &b)
 		}
 	}
 }

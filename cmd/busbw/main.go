@@ -22,9 +22,9 @@ import (
 )
 
 // release is the number of this release. The Makefile reads it from here, and a test compares the chart's appVersion.
-const release = "0.8"
+const release = "0.9"
 
-// version is the release and its commit, "0.7+35fba721". The linker sets it (-X main.version=…).
+// version is the release and its commit, "0.8+5659901d". The linker sets it (-X main.version=…).
 var version = release
 
 // Exit codes; a test pins them.
@@ -51,6 +51,8 @@ func main() {
 		// A write to a closed pipe must not kill the process, which is still storing results. SIGPIPE is caught
 		// rather than ignored, because child processes would inherit the latter.
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	} else {
+		nameProcess()
 	}
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // nohup(1) ignores it
@@ -62,9 +64,15 @@ func main() {
 	// A second Ctrl-C kills the process. timeout(1) and job managers signal the process and then its group, which
 	// must count as one signal.
 	context.AfterFunc(ctx, func() { time.AfterFunc(duplicateSignalWindow, stop) })
-	code := run(ctx, os.Args[1:])
-	stop()
-	os.Exit(code)
+	os.Exit(run(ctx, os.Args[1:])) // without stop, which exitOnInterrupt would take for Ctrl-C
+}
+
+// nameProcess sets the name that top shows. For a runner, which starts as /proc/self/exe, that would be "exe".
+func nameProcess() {
+	if comm, err := os.OpenFile("/proc/self/comm", os.O_WRONLY, 0); err == nil {
+		_, _ = comm.WriteString("busbw")
+		_ = comm.Close()
+	}
 }
 
 func run(ctx context.Context, args []string) int {

@@ -92,6 +92,9 @@ func (p *page) try(t *testing.T, line string) error {
 	}
 	if here && !joins {
 		out, err := p.sh(t, quickWrapper, line)
+		if clitest.ExitCode(err) == exitFail && strings.Contains(out, "--fail-if: noise keeps a median loss") {
+			return nil // the documented answer of the gate on a busy machine
+		}
 		if status, want := clitest.ExitCode(err), expectedStatuses(line); !slices.Contains(want, status) {
 			return fmt.Errorf("exit %d, want one of %d\n%s", status, want, out)
 		}

@@ -12,8 +12,10 @@ import (
 	"github.com/olekukonko/tablewriter"
 	"github.com/spf13/cobra"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
@@ -28,6 +30,7 @@ func membersCommand() *cobra.Command {
 		Short: "List the members of a cluster",
 		Long: `List the members of a cluster, with the address of each and why it was chosen.
 For a busy worker, show the command, its owner and its start time.
+A worker that died earlier is named as not judged, and fails only with --nodelist.
 
 Exit status: 0 success, 1 error or incompatible releases (which busbw run also
 refuses), 2 usage error, 3 a member cannot be used or does not answer.`,
@@ -55,18 +58,35 @@ refuses), 2 usage error, 3 a member cannot be used or does not answer.`,
 			c.noteUnknownNames(cl, cmd.ErrOrStderr(), c.listedNodes())
 			probed := cl.Probe(cmd.Context(), cl.Members())
 			members := queryMembers(cmd.Context(), cl, probed)
-			if err := printMembers(cmd.OutOrStdout(), members, format == fmtutil.JSONFormat); err != nil {
+			lost, asJSON := cl.LostHosts(), format == fmtutil.JSONFormat
+			if err := cmp.Or(printMembers(cmd.OutOrStdout(), members, asJSON), printLost(cmd, lost, asJSON)); err != nil {
 				return err
 			}
 			if err := cluster.CheckBlocked(probed...); err != nil {
 				fmt.Fprintln(cmd.ErrOrStderr(), "busbw:", err)
 			}
-			return cmp.Or(cmd.Context().Err(), cluster.CheckReleases(cl.Self(), cl.Workers()), checkAnswers(members))
+			found := checkAnswers(members)
+			if c.nodelist.given && len(lost) > 0 {
+				found = errFound
+			}
+			return cmp.Or(cmd.Context().Err(), cluster.CheckReleases(cl.Self(), cl.Workers()), found)
 		},
 	}
 	c.add(cmd)
 	checkedFormatFlag(cmd, &format, tableOrJSON())
 	return cmd
+}
+
+// printLost names the hosts whose worker is dead. The JSON array has no place for them, so they go to standard error.
+func printLost(cmd *cobra.Command, hosts []string, asJSON bool) error {
+	switch {
+	case len(hosts) == 0:
+		return nil
+	case asJSON:
+		fmt.Fprintf(cmd.ErrOrStderr(), "busbw: %s: %s\n", conclusion.UnjudgedLabel, accept.DescribeLost(hosts))
+		return nil
+	}
+	return (&conclusion.Conclusion{Unjudged: accept.DescribeLost(hosts)}).Write(cmd.OutOrStdout())
 }
 
 // memberStatus is a member and its current job.
@@ -108,7 +128,7 @@ func checkAnswers(members []memberStatus) error {
 	return nil
 }
 
-// lostHosts returns the hosts whose worker is dead and has not been restarted.
+// lostHosts returns the hosts whose worker died during this command and has not been restarted.
 func lostHosts(members []cluster.Member) (hosts []string) {
 	for _, m := range members {
 		replaces := func(w cluster.Member) bool { return w.Host == m.Host && w.IsUsableWorker() }

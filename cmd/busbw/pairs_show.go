@@ -71,9 +71,12 @@ func pairsText(out io.Writer, all []verdict.PairTable) error {
 			accept.WriteDevices(out, e.Results, e.Alone))
 		for _, l := range e.Unmeasured {
 			what := "could not be measured"
-			if l.Want == pairs.CorrectData {
+			switch {
+			case l.Want == pairs.CorrectData:
 				what = "failed validation"
-			} else if l.ID == findingid.Launch && l.Verdict != record.Fail {
+			case l.ID == findingid.PacketLoss:
+				what = "has lossy connections"
+			case l.ID == findingid.Launch && l.Verdict != record.Fail:
 				what = "was in a launch that failed"
 			}
 			why := l.Got

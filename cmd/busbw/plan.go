@@ -66,6 +66,7 @@ measured scale are marked. --output writes ordinary results for busbw report and
   busbw plan cluster.yaml --step-bytes 14G --buckets 560 --compute 300ms --overlap 0.8
   busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --nodes 64,256
   busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --format sheet   # the measured counts
+  busbw plan --like nodes-2.log --network 8x400 --nodes 16
   busbw plan --like nodes-8.log --profile hgx-h100-ndr --what-if 4x400
   busbw plan --like results/RUN.jsonl.zst --check  # prediction error`,
 		Args: cobra.ArbitraryArgs,
@@ -100,6 +101,7 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.StringVar(&f.split, "split", "", "predict groups side by side, by a `rule` of busbw run such as \"MOD 8\" or \"DIV 8\"")
 	f.profile.add(fl, "hardware profile, instead of a description", "the data ports of a node")
 	fl.Lookup("profile").Usage = "hardware profile, a name (busbw profile list) or a file, instead of a description"
+	fl.Lookup("network").Usage = "the data ports of a node, with --like of a measured one: `PORTSxGBPS` such as 8x400 or 4x400-roce"
 	fl.StringSliceVar(&f.like, "like", nil, "results files, acceptances or nccl-tests logs to fit latencies and bandwidths to")
 	fl.StringVar(&f.whatIf, "what-if", "", "design to compare with: a description, or other ports for the first, such as 4x400")
 	fl.Var(&f.stepBytes, "step-bytes", "training step: bytes communicated, instead of sizes")
@@ -128,11 +130,11 @@ func (f *planFlags) validate(files []string) error {
 		return fmt.Errorf("plan takes one description, got %d; %s", len(files), likeHint)
 	case len(files) > 1:
 		return fmt.Errorf("plan takes one description, got %d; pass a second one with --what-if", len(files))
-	case f.profile.given() && cmp.Or(f.profile.name, profile.Auto) == profile.Auto:
+	case f.profile.name == profile.Auto:
 		return errors.New("plan cannot detect the hardware: give --profile a name or a file; --network changes its ports")
-	case len(files) == 0 && len(f.like) == 0 && !f.profile.given():
+	case len(files) == 0 && len(f.like) == 0 && f.profile.name == "":
 		return errors.New("plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
-	case len(files) == 1 && f.profile.given():
+	case len(files) == 1 && f.profile.name != "":
 		return errors.New("--profile replaces the description: give one of them")
 	case len(f.ops) == 0 || len(f.algos) == 0:
 		return errors.New("--op and --algo need at least one name")
@@ -210,7 +212,7 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 			return nil, err
 		}
 	}
-	if f.profile.given() {
+	if f.profile.name != "" {
 		p, err := f.profile.load(errs)
 		if err != nil {
 			return nil, err
@@ -220,13 +222,37 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 		}
 		q.Curve = true
 	}
+	if q.Like, err = readMeasurements(errs, f.like); err != nil {
+		return nil, err
+	}
+	if f.profile.name == "" && f.profile.network != "" {
+		if q.Cluster, err = f.withNetwork(q); err != nil {
+			return nil, err
+		}
+	}
 	if f.whatIf != "" {
 		if q.WhatIf, err = f.readWhatIf(q.Cluster); err != nil {
 			return nil, err
 		}
 	}
-	q.Like, err = readMeasurements(errs, f.like)
-	return q, err
+	return q, nil
+}
+
+// withNetwork returns the described nodes, or else the measured ones, with the ports of --network.
+func (f *planFlags) withNetwork(q *plan.Request) (*plan.Cluster, error) {
+	ports, err := profile.ParseNetwork(f.profile.network)
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--network %w", err)}
+	}
+	if q.Cluster == nil {
+		c, err := plan.FromResults(q.Like, ports)
+		return c, f.explain(err)
+	}
+	c, err := q.Cluster.WithNetwork(ports)
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--network %s: %w", f.profile.network, err)}
+	}
+	return c, nil
 }
 
 // readWhatIf returns the second design: that of a file, or else first with other ports.
@@ -237,7 +263,8 @@ func (f *planFlags) readWhatIf(first *plan.Cluster) (*plan.Cluster, error) {
 	case notPorts != nil || !errors.Is(err, os.ErrNotExist):
 		return c, err
 	case first == nil:
-		return nil, usageError{fmt.Errorf("--what-if %s changes only the ports: describe the measured nodes with --profile or a file", f.whatIf)}
+		return nil, usageError{fmt.Errorf("--what-if %s changes only the ports: state the measured ones with --network, --profile or a file",
+			f.whatIf)}
 	}
 	if c, err = first.WithNetwork(network); err != nil {
 		return nil, usageError{fmt.Errorf("--what-if %s: %w", f.whatIf, err)}

@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"busbw/reports/sliceutil"
 )
 
 // plannedSheet returns the last row of a plan's sheet by its headings, and standard error with the command's error.
@@ -75,5 +78,33 @@ func TestPageOfTwoDesignsLeadsWithTheRatio(t *testing.T) {
 	page, _, err := planned(t, append(args, "--format", "html")...)
 	if heading := regexp.MustCompile(`<h1>.*`).FindString(page); ratio < 1.5 || !strings.Contains(heading, fmt.Sprintf("%.2f times", ratio)) {
 		t.Errorf("%q, %v; expected the ratio %g", heading, err, ratio)
+	}
+}
+
+// Two nodes at 170 GB/s ran a tree on 8 × 100 Gb/s, or a ring on twice that.
+func TestNetworkSettlesAPlanFromTwoNodes(t *testing.T) {
+	var log strings.Builder
+	for rank := range 16 {
+		fmt.Fprintf(&log, "# Rank %d Pid 5 on n%d device %d [0x01] NVIDIA H100 80GB HBM3\n", rank, rank/8, rank%8)
+	}
+	log.WriteString("4294967296 1073741824 float sum -1 47371 90.67 170.00 0 47371 90.67 170.00 0\n")
+	command := "busbw plan --nodes 4 --sizes 4G --like " + describeIn(t, log.String())
+	for _, c := range []struct {
+		flags           string
+		inside, outside []float64 // GB/s
+	}{
+		{"", []float64{92, 170}, []float64{46, 340}},
+		{" --network 8x100", []float64{92}, []float64{46, 170}},
+		{" --network 8x200", []float64{170}, []float64{92, 340}},
+		{" --network 8x100 --what-if 4x100", []float64{46}, []float64{92}},
+	} {
+		row, messages := plannedSheet(command + c.flags)
+		low, _ := strconv.ParseFloat(row["busbw_low_gb_per_s"], 64)
+		high, _ := strconv.ParseFloat(row["busbw_high_gb_per_s"], 64)
+		isInside := func(gbps float64) bool { return low <= gbps && gbps <= high }
+		asksForPorts := strings.Contains(messages, "--network")
+		if !sliceutil.All(c.inside, isInside) || slices.ContainsFunc(c.outside, isInside) || asksForPorts != (c.flags == "") {
+			t.Errorf("%q: %g to %g GB/s\n%s", c.flags, low, high, messages)
+		}
 	}
 }

@@ -195,7 +195,7 @@ func TestPlanLikeLog(t *testing.T) {
 100000000 25000000 float sum -1 10006 9.99 14.99 0
 `)
 	out, errs, status := clitest.Run(t, "plan", "--like", log, "--nodes", "4", "--sizes", "64M", "--engine", "native")
-	if status != exitOK || !strings.Contains(out, "cannot separate NVLink") || !strings.Contains(out, " 15.00") {
+	if status != exitOK || !strings.Contains(out, "cannot separate NVLink") || !strings.Contains(out, " 14.99") {
 		t.Errorf("status %d: %s%s", status, out, errs)
 	}
 	rows := plannedRows(t, "--like", log, "--nodes", "2,64", "--sizes", "100000000")

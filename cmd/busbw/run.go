@@ -1,11 +1,9 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,8 +18,6 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/textfmt"
-	"busbw/worker/agent"
-	"busbw/worker/node"
 )
 
 // runFlags are the flags of busbw run.
@@ -32,7 +28,7 @@ type runFlags struct {
 	format, trace string
 	profile       profileFlags
 	loadedProfile *profile.Profile // nil without --profile
-	machineGPUs   int              // of this machine, if the run starts its own workers
+	machineGPUs   int              // of this machine, if the run starts several workers on it
 	testFlags     string           // see testFlagsOf
 }
 
@@ -68,7 +64,8 @@ func (f *runFlags) newCommand() *cobra.Command {
 	fl.DurationVar(&f.Repeat, "soak", 0,
 		"repeat for this long (for example 24h) and report what slowed down, when, and what changed with it")
 	keepFormerName(fl, "repeat", "soak")
-	f.addNodeFlags(cmd, "2x2")
+	f.addNodeFlags(cmd, trialShape)
+	fl.Lookup("local").Usage += localOnNCCL
 	f.addWaitFlags(fl)
 	formatFlag(fl, &f.format, render.Formats())
 	fl.Float64Var(&f.MinGBps, "min", 0,
@@ -133,7 +130,10 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 		live := render.NewLiveWith(out, f.outputOptions())
 		f.Row = func(r record.Result) { _ = live.Row(r) } // results are stored even if the output is closed
 	}
-	if f.cluster.join == nil {
+	if f.Request.OnNCCL() && !f.resumesTrial() {
+		f.fitLocalToNCCL(cmd.Context(), cmd.Flags(), &f.placeFlags)
+	}
+	if nodes, _, _ := parseLocal(f.local); f.cluster.join == nil && nodes > 1 {
 		f.machineGPUs = countGPUs(cmd.Context())
 	}
 	var got measure.Outcome
@@ -184,13 +184,4 @@ func withTrace(path string, req *bench.Request, errs io.Writer, do func()) error
 			textfmt.Count(n, "traced operation"), path)
 	}
 	return nil
-}
-
-// countGPUs returns how many NVIDIA GPUs of this machine its workers can use.
-func countGPUs(ctx context.Context) int {
-	if node.CountNVIDIA(os.DirFS("/")) == 0 {
-		return 0
-	}
-	ranks, _ := agent.DefaultRanks(ctx) // the run reports such an error when it starts its workers
-	return ranks
 }

@@ -38,12 +38,14 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	if f.MinGBps > 0 { // a resumed run may have measured nothing, and its stored results have the earlier minimum
 		got.Results[len(got.Results)-1].Minimum = f.MinGBps
 	}
+	verdict.SetStatedLineRates(f.loadedProfile, got.Results)
 	limits := verdict.ByProfile(f.loadedProfile, got.Results)
 	c := verdict.OfResults(got.Results, imports.Ends{}, limits)
 	var changes verdict.Changes
 	if got.Drift != nil {
 		changes = verdict.AddChanges(&c, got.Drift)
 	}
+	verdict.AddPacketLoss(&c, got.Incidents)
 	verdict.MarkEnd(&c, end)
 	sweep := f.command("sweep")
 	if f.cluster.join != nil {
@@ -133,13 +135,24 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 			return step
 		}
 	}
+	if end != nil {
+		general = conclusion.NextAfterEarlyEnd(got.Results)
+	}
+	nothingWorked := !slices.ContainsFunc(got.Results, func(r record.Result) bool { return r.Error == "" })
+	again := f.cluster.withLauncher(strings.TrimSpace(f.command("run") + " " + f.testFlags))
 	switch {
-	case end != nil || general == conclusion.NextResume:
+	case general == conclusion.NextWithoutP2P || errors.Is(end, measure.ErrHungInP2P):
+		return conclusion.WithoutP2P + " " + again
+	case general == conclusion.NextResume && nothingWorked:
+		return conclusion.NextCorrect
+	case general == conclusion.NextResume:
 		return resume
+	case general == conclusion.NextSelftest:
+		general = f.command("selftest")
 	case general == conclusion.NextPairs:
 		general = f.command("pairs") + f.profile.words()
 	case general == conclusion.NextNetwork:
-		return conclusion.WithoutMNNVL + " " + f.cluster.withLauncher(strings.TrimSpace(f.command("run")+" "+f.testFlags))
+		return conclusion.WithoutMNNVL + " " + again
 	case general == "":
 		general = "busbw report --plot " + textfmt.ShellQuote(got.Stored.Path) + f.profile.words()
 	}

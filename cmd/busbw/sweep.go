@@ -63,7 +63,8 @@ A --matrix file is YAML (see docs/reference/sweep.md):
   exclude: [{NCCL_ALGO: Tree, NCCL_BUFFSIZE: 1048576}]
   variants: [{name: site, file: site.env}, {name: wide, env: {NCCL_MIN_CTAS: 4}}]
 
-Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
+Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified, or the baseline always
+fails and a variant cures that.`,
 		Example: `  busbw sweep --engine nccl --join 10.0.0.1 --secret-file key --env NCCL_ALGO=Ring,Tree,NVLSTree
   busbw sweep --engine nccl -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
   busbw sweep --engine nccl -g 8 --library /opt/nccl-2.30/lib    # against the installed NCCL
@@ -98,7 +99,8 @@ Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified.`,
 	fl.Lookup("maxbytes").Usage += "; with --engine nccl, the default is " + ncclMaxBytes
 	fl.Lookup("stepfactor").Usage = "size multiplier; 1 uses -i instead; with --engine nccl, the default is " + ncclStepFactor
 	fl.Lookup("inplace").Usage = "out, in or both (default out)" // a sweep has no --format nccl
-	f.addNodeFlags(cmd, "2x2")
+	f.addNodeFlags(cmd, trialShape)
+	fl.Lookup("local").Usage += localOnNCCL
 	f.addWaitFlags(fl)
 	formatFlag(fl, &f.format, sweepFormats())
 	fl.StringVar(&f.Dir, "output", "", "results directory (default results/TIME-ID-sweep)")
@@ -127,6 +129,10 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 	f.Margin = margin
 	if err := f.plan(cmd.Flags()); err != nil {
 		return usageError{err}
+	}
+	hasStoredRanks := f.Resume && !f.cluster.onlyTask
+	if !hasStoredRanks && f.fitLocalToNCCL(cmd.Context(), cmd.Flags(), &f.placeFlags) && !f.Resume {
+		f.Manifest.Flags["local"] = []string{f.local}
 	}
 	f.noteEarlyEnd(cmd.ErrOrStderr(), cmd.Flags())
 	got, end := measure.Sweep(cmd.Context(), f.setup(cmd.ErrOrStderr()), f.SweepOptions)

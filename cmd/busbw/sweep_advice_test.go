@@ -73,7 +73,7 @@ func plantedSweepHere(t *testing.T, nodes int, args string) string {
 			return r
 		case launch.BatchReply:
 			for i := range r.Seconds {
-				r.Seconds[i] = seconds * (1 + 0.002*math.Sin(float64(len(c.Launches))))
+				r.Seconds[i] = seconds * (1 + 0.002*math.Sin(float64(len(c.Launches)-1))) // the first only asks for the GPUs' memory
 			}
 		}
 		return reply
@@ -130,8 +130,9 @@ func TestSweepOfTheGuide(t *testing.T) {
 				`128 MiB +20[34]\S* +NCCL_ALGO=NVLSTree +27[56]\S* +\+3[45]\.\d %`, // 1306 µs against 966 µs
 				`all_reduce +32 MiB to 256 MiB +16 nodes, 128 ranks +NVLSTree/Simple +\+1[89]\.\d %`,
 				`ranks hang.\n +export NCCL_TUNER_PLUGIN=.*\n +export NCCL_TUNER_CONFIG_FILE=/shared/sweep/nccl_tuner.conf`,
-				`\n\nspeed +NCCL_ALGO=NVLSTree against base: bandwidth 30[23]\.\d against 34[01]\.\d`,
-				`\nadvice +use the tuner file.* 3[45]\.\d % .*128 MiB`,
+				`\nspeed +NCCL_ALGO=NVLSTree against base: bandwidth 30[23]\.\d against 34[01]\.\d`,
+				`largest loss: .*, which the tuner file avoids`,
+				`\n\nadvice +use the tuner file.* 3[45]\.\d % .*128 MiB`,
 			} {
 				if !regexp.MustCompile(want).MatchString(screen) || strings.Count(screen, "export ") != 2 {
 					t.Errorf("expected %s and two exports in\n%s", want, screen)

@@ -98,6 +98,8 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	switch {
 	case measure.IsRunning(dir):
 		fmt.Fprintf(errs, "%s; the sweep is still running\n", saved)
+	case done < planned && s.Unfinished() == "" && s.Manifest.Budget == "" && !awaitsConfirmation(t):
+		fmt.Fprintf(errs, "%s; the others belong to variants that failed twice\n", saved)
 	case done < planned || awaitsConfirmation(t):
 		fmt.Fprintf(errs, "%s; continue with busbw sweep --resume %s\n", saved, textfmt.ShellQuote(dir))
 	default:
@@ -161,6 +163,8 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 			textfmt.ShellQuote(s.Dir))
 	case t != nil && t.AllFailed():
 		end = errors.New("no setting was compared with the baseline, because all failed")
+	case t != nil && t.LacksBaseline():
+		end = errors.New("no setting was compared with the baseline, because it failed")
 	}
 	return exitError(&c, errors.Join(err, end))
 }

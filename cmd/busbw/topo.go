@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
@@ -208,7 +209,7 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 			r.Unreachable = append(r.Unreachable, failed[i].Error())
 		}
 	}
-	r.addUnqueried(c.Members())
+	r.addUnqueried(c.Members(), c.LostHosts())
 	if ctx.Err() != nil {
 		r.Unreachable = append(r.Unreachable, "interrupted: not every node was queried")
 	}
@@ -216,13 +217,13 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 }
 
 // addUnqueried names the workers that cannot be used or are dead.
-func (r *topoReport) addUnqueried(members []cluster.Member) {
+func (r *topoReport) addUnqueried(members []cluster.Member, lost []string) {
 	for _, m := range members {
 		if m.Role == cluster.RoleWorker && m.State == cluster.StateAlive && m.Problem != "" {
 			r.Unreachable = append(r.Unreachable, fmt.Sprintf("node %s cannot be used: %s", m, m.Problem))
 		}
 	}
-	r.Unjudged = unjudgedParts(lostHosts(members), "the worker is dead")
+	r.Unjudged = accept.DescribeLost(lost)
 }
 
 // unjudgedParts names nodes or files with the reason why they were not judged. It returns "" if there are none.

@@ -16,10 +16,12 @@ import (
 // Code must not compare or look up their literal text.
 func TestNoWordIsComparedAsLiteral(t *testing.T) {
 	// These compare what other programs wrote,
-	others := []string{"reports/imports", "reports/textio", "reports/nccllog", "reports/recordtest", "coordinator/pairs/parse", "rdma/ibdiag", "worker/capture", "coordinator/cables", "worker/gpu/gputest/ptxvm", "worker/topo/topologyfile.go", "coordinator/plan/cluster.go"}
+	others := []string{"reports/imports", "reports/textio", "reports/nccllog", "reports/recordtest", "coordinator/pairs/parse", "rdma/ibdiag", "worker/capture", "coordinator/cables", "worker/gpu/gputest/ptxvm", "worker/topo/topologyfile.go", "coordinator/plan/cluster.go",
+		"reports/record/ncclpath"}
 	// and these are names of columns, flags, settings and a command, the same by chance.
 	chance := []string{`reports/compare/differences.go "memory"`, `reports/compare/differences.go "link"`, `cmd/busbw/flags_slurm.go "pairs"`,
-		`cmd/busbw/completion.go "memory"`, `cmd/busbw/getopt.go "memory"`, `coordinator/plan/ncclfit.go "gpu"`}
+		`cmd/busbw/completion.go "memory"`, `cmd/busbw/getopt.go "memory"`, `coordinator/plan/ncclfit.go "gpu"`,
+		`reports/terminal/command.go "rdma"`}
 	files, names, literals := token.NewFileSet(), map[string]string{}, map[*ast.BasicLit]bool{}
 	compared := func(es ...ast.Expr) {
 		for _, e := range es {

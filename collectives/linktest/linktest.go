@@ -104,10 +104,10 @@ func (k Kit) testOperations(t *testing.T, perNode int, ranks []int) {
 	}
 }
 
-// Rails runs the rings, trees and chains for several NICs, on two nodes whose perNode ranks share a hub.
+// Rails runs the rings, trees and chains for one NIC and for several, on two nodes whose perNode ranks share a hub.
 func (k Kit) Rails(t *testing.T, perNode int) {
 	w, turn := k.newWorld(t, 2*perNode, perNode), 0
-	for _, rails := range [][]int{allRanks(perNode), {perNode - 1, 0}} {
+	for _, rails := range [][]int{allRanks(perNode), {perNode - 1, 0}, {0}} {
 		for _, op := range collectives.Ops() {
 			for _, name := range collectives.Algorithms(op) {
 				p := collectives.Params{Ranks: w.n, Nodes: w.nodes, Pieces: 2*len(rails) + turn%2, Rails: rails}

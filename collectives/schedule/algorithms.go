@@ -15,7 +15,8 @@ type Params struct {
 	Pieces      int   // per block; 0 means 1
 	Channels    int   // 0 means 1; capped at Pieces
 	// Rails has, for each NIC that a node is to use, the local index of one rank on it. With two or more, rings,
-	// trees and chains give each an equal share. They ignore Rails if the nodes have unequal numbers of ranks.
+	// trees and chains give each an equal share. With one, or if the nodes have unequal numbers of ranks, they use one
+	// NIC of their own choice. With none, the tree ignores which ranks share a node.
 	Rails []int
 	// OnDevices is set if GPUs execute the schedule. Their tasks cost more, so Pieces cuts larger pieces.
 	OnDevices bool
@@ -31,20 +32,25 @@ type algorithm struct {
 	depth func(nodes, perNode int) int
 	// group returns the number of pieces that take different paths: only whole groups load all paths equally. It is
 	// nil if all pieces take the same path.
-	group    func(l Layout) int
-	minGroup int64   // bytes of a block below which its pieces are not rounded up to a group
-	estimate formula // used by auto and the planner to choose
-	traits   Trait
-	doc      string
-	onRails  *algorithm // replaces the algorithm on a layout with several rails; it has no op, name or doc
+	group     func(l Layout) int
+	minGroup  int64   // bytes of a block below which its pieces are not rounded up to a group
+	estimate  formula // used by auto and the planner to choose
+	traits    Trait
+	doc       string
+	onRails   *algorithm // replaces the algorithm on a layout with several rails; it has no op, name or doc
+	onOneRail *algorithm // the same for one rail, on nodes with several ranks
 }
 
 // on returns the form of the algorithm that runs on a layout.
 func (a algorithm) on(l Layout) algorithm {
-	if a.onRails == nil || l.Rails < 2 || l.Nodes < 2 {
-		return a
+	form := a
+	switch {
+	case l.Nodes < 2:
+	case l.Rails > 1 && a.onRails != nil:
+		form = *a.onRails
+	case l.Rails == 1 && l.PerNode > 1 && a.onOneRail != nil:
+		form = *a.onOneRail
 	}
-	form := *a.onRails
 	form.op, form.name = a.op, a.name
 	return form
 }
@@ -58,6 +64,13 @@ func ringOnRails(op Op) *algorithm {
 
 func treeOnRails(build func(Params, Shape) (Schedule, error)) *algorithm {
 	return &algorithm{build: build, depth: railTreeDepth, traits: railLocal, estimate: formula{blocks: Layout.rails, seconds: railTreeTime}}
+}
+
+func treeOnOneRail(op Op) *algorithm {
+	return &algorithm{
+		build: nodeTreeOf(op), depth: nodeTreeDepth, traits: railLocal,
+		estimate: formula{blocks: oneBlock, seconds: nodeTreeTime},
+	}
 }
 
 func chainOnRails(build func(Params, Shape) (Schedule, error)) *algorithm {
@@ -74,7 +87,7 @@ func algorithms() []algorithm {
 			doc:      "reduce-scatter, then all-gather, around a ring: 2(n-1)/n of S per rank, 2(n-1) hops",
 		},
 		{
-			op: AllReduce, name: "tree", build: treeOf(AllReduce, doubleBinary), depth: treeDepth,
+			op: AllReduce, name: "tree", build: treeOf(AllReduce, doubleBinary), depth: treeDepth, onOneRail: treeOnOneRail(AllReduce),
 			onRails:  treeOnRails(railTreeOf(AllReduce, doubleBinary)),
 			estimate: formula{blocks: oneBlock, seconds: treeTime},
 			doc:      "double binary tree, pipelined: each tree reduces and broadcasts every other piece",
@@ -82,12 +95,13 @@ func algorithms() []algorithm {
 		{
 			op: AllReduce, name: "halving", build: circulantOf(AllReduce),
 			estimate: formula{blocks: blockPerRank, seconds: halvingTime},
+			traits:   IgnoresNodes,
 			doc:      "halving, then doubling, distances: as few bytes as the ring, 2 log n hops",
 		},
 		{
 			op: AllReduce, name: "doubling", build: buildDoubling,
 			estimate: formula{blocks: oneBlock, seconds: doublingTime},
-			traits:   railLocalIfPow2,
+			traits:   railLocalIfPow2 | IgnoresNodes,
 			doc:      "recursive doubling of the whole buffer: log n hops, S bytes each",
 		},
 		{
@@ -111,13 +125,13 @@ func algorithms() []algorithm {
 		{
 			op: AllReduce, name: "oneshot", build: buildOneshot,
 			estimate: formula{blocks: oneBlock, seconds: oneshotTime},
-			traits:   uncut | Floods,
+			traits:   uncut | Floods | IgnoresNodes,
 			doc:      "every rank sends its input to every other: one hop, (n-1)S bytes",
 		},
 		{
 			op: AllReduce, name: "direct", build: directOf(AllReduce),
 			estimate: formula{blocks: blockPerRank, seconds: directTime},
-			traits:   uncut | Floods | Linear,
+			traits:   uncut | Floods | Linear | IgnoresNodes,
 			doc:      "two-shot: block r is combined at rank r from all, then sent to all",
 		},
 		{
@@ -128,7 +142,7 @@ func algorithms() []algorithm {
 			doc:      "pipeline through all ranks in turn",
 		},
 		{
-			op: Broadcast, name: "tree", build: treeOf(Broadcast, doubleBinary), depth: treeDepth,
+			op: Broadcast, name: "tree", build: treeOf(Broadcast, doubleBinary), depth: treeDepth, onOneRail: treeOnOneRail(Broadcast),
 			onRails:  treeOnRails(railTreeOf(Broadcast, doubleBinary)),
 			estimate: formula{blocks: oneBlock, seconds: treeTime},
 			doc:      "two complementary binary trees, pipelined, each for every other piece",
@@ -136,6 +150,7 @@ func algorithms() []algorithm {
 		{
 			op: Broadcast, name: "binomial", build: treeOf(Broadcast, binomial),
 			estimate: formula{blocks: oneBlock, seconds: binomialTime},
+			traits:   IgnoresNodes,
 			doc:      "binomial tree: log n hops",
 		},
 		{
@@ -147,7 +162,7 @@ func algorithms() []algorithm {
 		{
 			op: Broadcast, name: "direct", build: treeOf(Broadcast, star),
 			estimate: formula{blocks: oneBlock, seconds: starTime},
-			traits:   uncut | Linear,
+			traits:   uncut | Linear | IgnoresNodes,
 			doc:      "the root sends to every rank",
 		},
 		{
@@ -158,7 +173,7 @@ func algorithms() []algorithm {
 			doc:      "pipeline through all ranks in turn",
 		},
 		{
-			op: Reduce, name: "tree", build: treeOf(Reduce, doubleBinary), depth: treeDepth,
+			op: Reduce, name: "tree", build: treeOf(Reduce, doubleBinary), depth: treeDepth, onOneRail: treeOnOneRail(Reduce),
 			onRails:  treeOnRails(reversedOf(railTreeOf(Broadcast, doubleBinary))),
 			estimate: formula{blocks: oneBlock, seconds: treeTime},
 			doc:      "two complementary binary trees, pipelined, each for every other piece",
@@ -166,6 +181,7 @@ func algorithms() []algorithm {
 		{
 			op: Reduce, name: "binomial", build: treeOf(Reduce, binomial),
 			estimate: formula{blocks: oneBlock, seconds: binomialTime},
+			traits:   IgnoresNodes,
 			doc:      "binomial tree: log n hops",
 		},
 		{
@@ -177,7 +193,7 @@ func algorithms() []algorithm {
 		{
 			op: Reduce, name: "direct", build: treeOf(Reduce, star),
 			estimate: formula{blocks: oneBlock, seconds: starTime},
-			traits:   uncut | Linear,
+			traits:   uncut | Linear | IgnoresNodes,
 			doc:      "every rank sends to the root",
 		},
 		{
@@ -188,6 +204,7 @@ func algorithms() []algorithm {
 		{
 			op: AllGather, name: "halving", build: circulantOf(AllGather),
 			estimate: formula{blocks: blockPerRank, seconds: halvingTime},
+			traits:   IgnoresNodes,
 			doc:      "doubling distances: (n-1)/n of S per rank, log n hops",
 		},
 		{
@@ -205,7 +222,7 @@ func algorithms() []algorithm {
 		{
 			op: AllGather, name: "direct", build: directOf(AllGather),
 			estimate: formula{blocks: blockPerRank, seconds: directTime},
-			traits:   uncut | Linear,
+			traits:   uncut | Linear | IgnoresNodes,
 			doc:      "every rank sends its block to every other",
 		},
 		{
@@ -216,6 +233,7 @@ func algorithms() []algorithm {
 		{
 			op: ReduceScatter, name: "halving", build: circulantOf(ReduceScatter),
 			estimate: formula{blocks: blockPerRank, seconds: halvingTime},
+			traits:   IgnoresNodes,
 			doc:      "halving distances: (n-1)/n of S per rank, log n hops",
 		},
 		{
@@ -233,7 +251,7 @@ func algorithms() []algorithm {
 		{
 			op: ReduceScatter, name: "direct", build: directOf(ReduceScatter),
 			estimate: formula{blocks: blockPerRank, seconds: directTime},
-			traits:   uncut | Linear,
+			traits:   uncut | Linear | IgnoresNodes,
 			doc:      "every rank sends each block to its owner",
 		},
 		{
@@ -363,7 +381,7 @@ func New(op Op, name string, p Params) (Schedule, error) {
 	}
 	if len(p.Rails) > 0 {
 		l := p.layout()
-		if l.Rails > 0 && !distinctBelow(p.Rails, l.PerNode) {
+		if l.Rails == len(p.Rails) && !distinctBelow(p.Rails, l.PerNode) {
 			return nil, fmt.Errorf("%s %s: rails %v: expected different local ranks from 0 to %d", op, name, p.Rails, l.PerNode-1)
 		}
 		a = a.on(l)
@@ -404,11 +422,18 @@ func distinctBelow(list []int, limit int) bool {
 	return sorted[0] >= 0 && sorted[len(sorted)-1] < limit && len(slices.Compact(sorted)) == len(list)
 }
 
-// layout returns the ranks' nodes and rails. Unequal nodes count as a single one, without rails.
+// layout returns the ranks' nodes and rails. Unequal nodes count as large as the largest, with at most one rail.
 func (p Params) layout() Layout {
-	l := Layout{Nodes: 1, PerNode: p.Ranks, OnDevices: p.OnDevices}
-	if g, err := gridOf(p); err == nil && g.nodes > 1 {
-		l.Nodes, l.PerNode, l.Rails = g.nodes, g.perNode, len(p.Rails)
+	nodes := ranksByNode(p)
+	l := Layout{Nodes: len(nodes), OnDevices: p.OnDevices}
+	for _, ranks := range nodes {
+		l.PerNode = max(l.PerNode, len(ranks))
+	}
+	switch {
+	case l.Ranks() != p.Ranks:
+		l.Rails = min(len(p.Rails), 1)
+	case l.Nodes > 1:
+		l.Rails = len(p.Rails)
 	}
 	return l
 }
@@ -425,6 +450,7 @@ const (
 	railLocal                         // across nodes, only ranks of the same local index communicate
 	railLocalIfEven                   // railLocal if the number of nodes is even
 	railLocalIfPow2                   // railLocal if the ranks of a node are a power of two
+	IgnoresNodes                      // may send the same data to another node once for each rank, so a shared NIC carries it repeatedly
 )
 
 // HasTrait reports whether an algorithm has a trait. It is false if the operation does not have the algorithm.

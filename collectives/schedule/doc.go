@@ -18,7 +18,10 @@
 //   - In hierarchical, every rank sends an equal share to the ranks with its own number on other nodes. Meanwhile it
 //     distributes or reduces the rest inside the node. hier-halving does so in log k hops between k nodes.
 //
-// These schedules need the same number of ranks on every node; otherwise ring, tree and chain go through all ranks.
+// These schedules need the same number of ranks on every node. Otherwise, or with one NIC, ring and chain go through
+// all ranks, and tree connects one rank of each node, with the others in a chain below it. In every form, a node sends
+// and receives the message at most once in a broadcast, and twice in an AllReduce.
+//
 // Schedules that stay on their rails also work on isolated rails, and with NCCL_CROSS_NIC=0. gather, scatter and
 // sendrecv have no such schedule, so in those cases they are rejected before anything is measured.
 package schedule

@@ -38,7 +38,7 @@ func TestEstimateChoosesWell(t *testing.T) {
 			continue
 		}
 		var rails []int
-		if l.Nodes > 1 && l.NICs != 1 && l.PerNode > 1 && bytes%3 > 0 { // mostly a rail for each NIC
+		if l.Nodes > 1 && l.PerNode > 1 && bytes%3 > 0 { // mostly a rail for each NIC
 			l.Rails = cmp.Or(l.NICs, l.PerNode)
 			for i := range l.Rails {
 				rails = append(rails, i*l.PerNode/l.Rails)

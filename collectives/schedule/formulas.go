@@ -69,14 +69,25 @@ func everyRailTime(c costs) float64 {
 	return railsTime(c)
 }
 
-// railTreeTime assumes that a node has two children in one tree and none in the other. Of two nodes, each is the
-// other's only child.
-func railTreeTime(c costs) float64 {
-	edges, load := floorLog(c.nodes), min(c.passes, c.nodes-1)
+// treeOfNodes returns a piece's hops between nodes, and how many pieces a NIC sends for each. It assumes that a node
+// has two children in one tree and none in the other. Of two nodes, each is the other's only child.
+func (c costs) treeOfNodes() (hops, load float64) {
+	edges := floorLog(c.nodes)
 	if c.passes == 1 {
 		edges = 1 + floorLog(c.nodes-1)
 	}
-	return c.railPipeline(c.passes*edges, load)
+	return c.passes * edges, min(c.passes, c.nodes-1)
+}
+
+func railTreeTime(c costs) float64 { return c.railPipeline(c.treeOfNodes()) }
+
+// nodeTreeTime adds a chain within a node to each pass through the tree of nodes. Below the top, a second child waits
+// for the first.
+func nodeTreeTime(c costs) float64 {
+	hops, load := c.treeOfNodes()
+	inside := (c.perNode - 1) * (c.passes*c.intra.total() + c.combine)
+	fill := inside + hops*c.cross.total() + (hops-c.passes)*c.cross.transfer
+	return fill + (c.pieces-1)*max(load*c.cross.transfer, c.passes*c.intra.transfer+c.task, 2*c.combine)
 }
 
 func railChainTime(c costs) float64 { return c.railPipeline(c.nodes-1, 1) }

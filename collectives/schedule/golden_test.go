@@ -27,6 +27,10 @@ func TestPrintedSchedules(t *testing.T) {
 			if s := scheduletest.MustNew(t, op, name, p); s.Shape().Rails == len(p.Rails) {
 				printSchedule(&b, op, name, p, s)
 			}
+			p.Nodes, p.Rails = []int{0, 1, 1, 1, 2, 2}, []int{0}
+			if name == "tree" {
+				printSchedule(&b, op, name, p, scheduletest.MustNew(t, op, name, p))
+			}
 		}
 		goldentest.Check(t, filepath.Join("testdata", op.String()+".golden"), b.Bytes())
 	}

@@ -19,28 +19,32 @@ var ErrUneven = errors.New("every node must have the same number of ranks")
 
 var errUnordered = errors.New("ranks must be numbered node by node")
 
-// gridOf groups the ranks by node. Nodes are ordered by their first rank.
-func gridOf(p Params) (g grid, err error) {
+// ranksByNode groups the ranks by node. Nodes are ordered by their first rank.
+func ranksByNode(p Params) (of [][]int32) {
 	nodes := p.Nodes
 	if nodes == nil {
 		nodes = make([]int, p.Ranks)
 	}
-	index := map[int]int{} // node number → grid row
-	var of [][]int32
-	var names []int
+	index := map[int]int{} // node number → row
 	for r, node := range nodes {
 		i, ok := index[node]
 		if !ok {
 			i = len(of)
 			index[node] = i
-			of, names = append(of, nil), append(names, node)
+			of = append(of, nil)
 		}
 		of[i] = append(of[i], int32(r))
 	}
+	return of
+}
+
+// gridOf is ranksByNode for nodes of equal size.
+func gridOf(p Params) (g grid, err error) {
+	of := ranksByNode(p)
 	g = grid{nodes: len(of), perNode: len(of[0]), position: make([]int32, p.Ranks)}
-	for i, m := range of {
+	for _, m := range of {
 		if len(m) != g.perNode {
-			return grid{}, fmt.Errorf("%w, but node %d has %d and node %d has %d", ErrUneven, names[0], g.perNode, names[i], len(m))
+			return grid{}, fmt.Errorf("%w, but node %d has %d and node %d has %d", ErrUneven, p.Nodes[0], g.perNode, p.Nodes[m[0]], len(m))
 		}
 		g.members = append(g.members, m...)
 	}

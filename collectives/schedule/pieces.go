@@ -13,6 +13,9 @@ const (
 	// minPiece is the smallest piece worth pipelining. At 10 GB/s it takes 3 µs, about one hop plus the overhead
 	// of a step.
 	minPiece = 32 << 10
+	// A pipeline through several nodes idles their links while it fills. So it gets piecesPerHop pieces, as
+	// long as a NIC sends minNetworkPiece bytes in a hop: smaller ones cost CPU time that a fast link cannot spare.
+	piecesPerHop, minNetworkPiece = 32, 128 << 10
 	// minRailsBlock is the smallest block that a ring divides among rails. Every hop then waits for the network, and
 	// that takes about as long as one 400 Gb/s port needs for this block.
 	minRailsBlock = 256 << 10
@@ -26,7 +29,8 @@ const (
 //     stream long spans themselves. Pieces slowed a direct broadcast by 20 %, both at 16 MiB in memory and at 1 MiB
 //     over TCP.
 //   - There is a piece for each channel, and a pipeline gets twice as many pieces as it is deep, so that filling it
-//     adds only half the time. Neither makes pieces smaller than 32 KiB. On GPUs, a pipeline gets so many pieces
+//     adds only half the time. Neither makes pieces smaller than 32 KiB. Over several links between nodes, it gets 32
+//     pieces for each hop between them, of at least 128 KiB per NIC. On GPUs, a pipeline gets so many pieces
 //     that their tasks cost as much as filling it, which minimizes the sum.
 //   - If pieces take different paths, they come in whole groups, unless they would be smaller than 32 KiB.
 //   - No rank's program exceeds 262 144 steps. This rule overrides the others.
@@ -58,6 +62,12 @@ func (a algorithm) pieces(l Layout, block, chunkBytes int64, channels int, limit
 	}
 	if a.depth != nil && l.Ranks() > 2 { // two ranks have no pipeline to fill
 		pieces = max(pieces, l.pipelinePieces(a.depth(l.Nodes, l.PerNode), block))
+		if hasSeveralLinks := l.Nodes > 2 || l.Nodes == 2 && l.Rails > 1; hasSeveralLinks && !l.OnDevices {
+			pieces = max(pieces, a.networkPieces(l, block))
+		}
+		if l.Nodes > 2 && pieces > 2 { // two trees take turns, and an odd piece loads only the inner nodes of one
+			pieces += pieces % 2
+		}
 	}
 	pieces = min(pieces, limit)
 	if a.group != nil {
@@ -66,6 +76,21 @@ func (a algorithm) pieces(l Layout, block, chunkBytes int64, channels int, limit
 		}
 	}
 	return max(1, pieces)
+}
+
+// networkPieces returns the number of pieces that keeps the links of a pipeline through several nodes busy. The
+// pieces of all blocks on one NIC make a hop together.
+func (a algorithm) networkPieces(l Layout, block int64) int64 {
+	blocksPerNIC := int64(1)
+	if l.Rails > 0 {
+		blocksPerNIC = int64((a.estimate.blocks(l) + l.Rails - 1) / l.Rails)
+	}
+	smallest := max(minPiece, minNetworkPiece/blocksPerNIC)
+	// Each piece is rounded up to a cache line, which shortens the last, and with it the load of the second tree. With
+	// more pieces than this, the trees of a NIC could differ by more than one piece.
+	balanced := int64(math.Sqrt(float64(block / (ChunkAlign * blocksPerNIC))))
+	hops := min(2*a.depth(l.Nodes, l.PerNode), l.Nodes) // in a tree, the second child waits for the first
+	return min(piecesPerHop*int64(hops), block/smallest, balanced)
 }
 
 // pipelinePieces returns the number of pieces for a block that passes through depth stages.

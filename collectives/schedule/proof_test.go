@@ -66,8 +66,8 @@ func TestRailSchedules(t *testing.T) {
 			rng.Shuffle(p.Ranks, func(i, j int) { p.Nodes[i], p.Nodes[j] = p.Nodes[j], p.Nodes[i] })
 			prove(t, op, name, p)
 
-			p.Nodes[0] = nodes // unequal nodes have the schedule without rails
-			if s := scheduletest.MustNew(t, op, name, p); s.Shape().Rails != 0 {
+			p.Nodes[0] = nodes // unequal nodes use one NIC
+			if s := scheduletest.MustNew(t, op, name, p); s.Shape().Rails > 1 {
 				t.Fatalf("%s %s %+v: shape %+v", op, name, p, s.Shape())
 			}
 		}

@@ -55,6 +55,8 @@ type Shape struct {
 	// Rails is the number of ranks of a node over which a ring or tree spreads its traffic between nodes, or 0. With
 	// InRounds, piece q leaves a node by rail q%Rails.
 	Rails int
+	// TreeOfNodes is set if one rank of each node is in the trees between nodes, and the others form a chain below it.
+	TreeOfNodes bool
 }
 
 // Chunks returns the number of chunks in the buffer.

@@ -18,7 +18,7 @@ type advice struct {
 	remedy   string
 	command  string // to run after the remedy
 	note     string
-	pathGap  string // what was not judged, besides the gaps that the screen lists
+	unjudged string // what was not judged, besides the gaps that the screen lists
 	isListed bool   // findings and remedy repeat a cause or a finding, which the screen lists anyway
 }
 
@@ -46,8 +46,13 @@ func (in *Input) conclude(r *Report) {
 	}
 	c.Nodes = strings.ToUpper(string(r.Verdict)) + ": " + r.summary()
 	if len(r.Passing()) > 0 {
-		a.pathGap = in.pathGap()
-		c.AddUnjudged(a.pathGap)
+		c.AddUnjudged(in.pathGap())
+	}
+	if !in.isRetest() {
+		c.AddUnjudged(DescribeLost(in.LostHosts))
+	}
+	a.unjudged = c.Unjudged
+	if len(r.Passing()) > 0 {
 		c.AddUnjudged(textfmt.OneLine(textfmt.List(r.Gaps, 1)))
 	}
 	if c.Unjudged != "" {
@@ -61,6 +66,14 @@ func (in *Input) conclude(r *Report) {
 	c.Verdict, c.Behind, c.Note, c.Next = r.Verdict, textfmt.OneLine(a.findings), a.note, a.next()
 	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
 	r.advice, r.Conclusion = a, c
+}
+
+// DescribeLost names hosts whose worker is dead, for the line of what was not judged. It returns "" if there are none.
+func DescribeLost(hosts []string) string {
+	if len(hosts) == 0 {
+		return ""
+	}
+	return textfmt.Hostlist(textfmt.PrintableAll(hosts)) + " (the worker is dead)"
 }
 
 // pathGap names what pair tests over TCP leave open on nodes that pass, because NCCL has used their ports, or returns "".

@@ -87,6 +87,9 @@ func (p *problem) explains(q *problem, at place) bool {
 	case (p.finding.ID == findingid.Memlock || p.finding.ID == findingid.MemlockRegister) && isSpeed(&q.finding):
 		// Too little locked memory keeps a test from running, but does not slow it down.
 		return false
+	case p.finding.State == record.ByDesign && !p.limits(q):
+		// A limit by design explains only the rate that it allows.
+		return false
 	case p.finding.ID == findingid.Data:
 		// Wrong data in one test explains wrong data in the others, and nothing else.
 		return q.finding.ID == findingid.Data

@@ -87,7 +87,7 @@ func (in *Input) findBlocksOnWrongLinks(out map[collectiveKey]*slowCollective) {
 		case !b.Failed:
 		case b.channels.Sockets:
 			out[key] = sockets
-		case b.channels.OnlyNetwork() && b.Limit.Domain == profile.InsideDomain:
+		case b.channels.OnlyRDMA() && b.Limit.Domain == profile.InsideDomain:
 			out[key] = network
 		}
 	}

@@ -60,7 +60,7 @@ func (in *Input) decide(r *Report, faults []*fault) {
 			n.Status = Unverified
 		}
 	}
-	r.Coverage = in.coverage(r)
+	r.Coverage, r.showsLineRate = in.coverage(r), in.hasOnlyLineRate()
 	r.Verdict = r.overallVerdict()
 	r.Gaps = r.gaps()
 }

@@ -58,11 +58,12 @@ func (in *Input) covered(r *Report) (out []string) {
 		if in.memory() == record.MemoryHost {
 			memory = "host"
 		}
-		out = append(out, fmt.Sprintf("%d of %s on %s, in %s memory", len(measured), all, textfmt.Count(t.Rails, "rail"), memory))
+		out = append(out, fmt.Sprintf("%d of %s on %s, in %s memory", len(measured), all, textfmt.Count(t.Ports(), "rail"), memory))
 	}
 	if in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		out = append(out, in.Pairs.Levels[0].Notes()...)
 	}
+	out = append(out, in.PairCaveats...)
 	if trays := len(bestOfTrays(in.networkBlocks())); trays > 0 {
 		out = append(out, networkSubject+" on "+textfmt.Count(trays, "tray"))
 	}

@@ -27,6 +27,8 @@ var deviceTests = []struct{ op, id, name string }{
 	{record.GPUToGPU, findingid.GPUPeerCopy, "copies between GPUs"},
 }
 
+const deviceRemedy = "check the device's PCIe link (speed, width, sharing), payload size, IOMMU and NUMA node; this test uses no cable"
+
 func isDeviceTest(id string) bool { return findingid.Of(id).Role == findingid.DeviceTest }
 
 // Devices judges the device tests against a profile, which may be nil, and against each other. These tests stay
@@ -57,7 +59,7 @@ func shownFindings(all []judgedDevice) (out []record.Finding) {
 // SuspectDevices returns the ascending indexes of the device results that were measured and do not pass.
 func SuspectDevices(p *profile.Profile, results []record.Result) (at []int) {
 	for _, d := range judgeDevices(p, results) {
-		if d.gbps > 0 && d.finding.Verdict != record.Pass {
+		if d.gbps > 0 && d.finding.Verdict != record.Pass && d.finding.State != record.ByDesign {
 			at = append(at, d.index)
 		}
 	}
@@ -80,6 +82,7 @@ type judgedDevice struct {
 // judgeDevices judges each device test by itself.
 func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevice) {
 	byPeerKey := map[profile.DeviceType][]*record.Result{}
+	like := newLikeParts(p, results)
 	var tests []int
 	for i := range results {
 		r := &results[i]
@@ -87,24 +90,36 @@ func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevi
 			continue
 		}
 		tests = append(tests, i)
-		key := profile.DeviceTypeOf(r)
-		byPeerKey[key] = append(byPeerKey[key], r)
+		for _, key := range slices.Compact([]profile.DeviceType{like.typeOf(r), modelOf(r)}) {
+			byPeerKey[key] = append(byPeerKey[key], r)
+		}
 	}
 	peers, inGPU := map[comparison]devicePeers{}, portsMeasuredInGPU(results)
+	peersOf := func(r *record.Result, t profile.DeviceType) devicePeers {
+		key := comparison{t, r.Op == record.NICLoopback && !r.InGPU() && inGPU[testedDevice(r)]}
+		if _, known := peers[key]; !known {
+			peers[key] = newDevicePeers(byPeerKey[t], key.alsoInGPU)
+		}
+		return peers[key]
+	}
 	out = make([]judgedDevice, 0, len(tests))
 	for _, i := range tests {
 		r := &results[i]
-		key := comparison{profile.DeviceTypeOf(r), r.Op == record.NICLoopback && !r.InGPU() && inGPU[testedDevice(r)]}
-		alike, known := peers[key]
-		if !known {
-			alike = newDevicePeers(byPeerKey[key.DeviceType], key.alsoInGPU)
-			peers[key] = alike
+		key, gbps := like.typeOf(r), profile.DeviceGBps(r)
+		if gbps == 0 {
+			key = modelOf(r) // a transfer must work in any slot
 		}
-		if f, ok := deviceFinding(p, r, alike); ok {
-			gbps := profile.DeviceGBps(r)
-			out = append(out, judgedDevice{index: i, result: r, gbps: gbps, peerGBps: alike.median,
-				keepsUp: alike.narrow.includes(gbps), lags: alike.lags(gbps), finding: f})
+		alike := peersOf(r, key)
+		f, ok := deviceFinding(p, r, alike)
+		if !ok {
+			continue
 		}
+		d := judgedDevice{index: i, result: r, gbps: gbps, peerGBps: alike.median,
+			keepsUp: alike.narrow.includes(gbps), lags: alike.lags(gbps), finding: f}
+		if key.SlotGbps > 0 && p.DeviceLimit(r) == nil {
+			d.judgeBySlot(key.SlotGbps, peersOf(r, modelOf(r)))
+		}
+		out = append(out, d)
 	}
 	for _, pairs := range pairsByNode(out) {
 		compareNVLinkPairs(pairs)
@@ -201,7 +216,7 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f r
 		}
 		return f, ok
 	}
-	remedy := "check the device's PCIe link (speed, width, sharing), payload size, IOMMU and NUMA node; this test uses no cable"
+	remedy := deviceRemedy
 	if r.Op == record.GPUToGPU {
 		remedy = peerCopyRemedy
 	}
@@ -283,6 +298,9 @@ func WriteDevices(out io.Writer, results []record.Result, findings []record.Find
 			}
 			if k.LineGBps > 0 && r.Op == record.NICLoopback { // compute and storage NICs have a line each
 				name[k] += fmt.Sprintf(", line rate %s GB/s", textfmt.PreciseRate(k.LineGBps))
+			}
+			if k.SlotGbps > 0 {
+				name[k] += fmt.Sprintf(", PCIe slot of %s GB/s", textfmt.PreciseRate(float64(k.SlotGbps)*gbit))
 			}
 			by[k] = []float64{}
 		}

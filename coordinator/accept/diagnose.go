@@ -38,6 +38,7 @@ type diagnosis struct {
 	behindUplinks     bool             // see mayBeBehindUplinks
 	slowAlike         int              // the number of devices of its type, if all are slow
 	overTCP           tcpLimit         // of a culprit that is every pair
+	fewQueuePairs     bool             // more of them may speed it up
 	lineGBps          float64          // of its ports; 0 if unknown
 	overrides         []string         // NAME=VALUE of the variables that can keep NCCL from using NVLink
 	collective        *slowCollective  // the evidence about a collective whose parts are not slow
@@ -180,6 +181,7 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 	case c.Kind == pairs.All:
 		d.rule, d.healthyGBps, d.lineGBps, d.overTCP = allAlike, c.Want, in.lineGBps(), in.tcpLimit()
 		d.cause, d.confidence = d.causeOfAllPairs()
+		d.fewQueuePairs = usesPorts && c.GBps > pairs.FailedGBps && in.mayLackQueuePairs()
 	case isPortOrNode(c) && usesPorts && c.Verdict != record.Unknown:
 		d.rule, d.test, d.behindUplinks = slowPort, in.loopbackOf(c), in.mayBeBehindUplinks(c)
 		d.cause, d.confidence, d.check = d.causeOfPort()
@@ -192,11 +194,19 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 	return d
 }
 
+// mayLackQueuePairs reports whether the pairs may have used RDMA, with fewer queue pairs than some NICs need for their line rate.
+func (in *Input) mayLackQueuePairs() bool {
+	link := in.index().pairKind.Link
+	return (link == record.LinkVerbs || link == "") && pairs.QueuePairs(in.Results) < ampleQueuePairs
+}
+
 // diagnoseDevice returns the diagnosis of a device that did not pass its own test, or nil if it is hardly slow.
 func (in *Input) diagnoseDevice(test *judgedDevice, checks []record.Finding, slowAlike int) *diagnosis {
 	d := &diagnosis{rule: slowDevice, test: test, gbps: test.gbps, healthyGBps: in.expectedGBps(test), checks: checks}
 	d.slowAlike = slowAlike
 	switch {
+	case test.finding.State == record.ByDesign:
+		return nil
 	case test.result.Op == record.GPUToGPU && test.finding.Verdict == record.Fail:
 		d.cause, d.confidence = gpuLinks, medium
 	case in.isSlowDevice(test):

@@ -102,14 +102,25 @@ func (d *diagnosis) text() (cause, remedy string) {
 			"see the run's header for why RDMA was not used; busbw check examines the ports"
 	case everySlot:
 		return "probably every node's slot: " + d.slotsText(),
-			"read the NICs' current_link_speed and width under load; a wrong BIOS setting would affect all nodes"
+			d.withQueuePairs("read the NICs' current_link_speed and width under load; a wrong BIOS setting would affect all nodes")
 	case halfRateOnAll:
-		return "half of the port rate on all nodes: a switch or speed setting of the previous generation", commonRemedy
+		return "half of the port rate on all nodes: a switch or speed setting of the previous generation", d.withQueuePairs(commonRemedy)
 	case commonToAll:
-		return "something that all nodes have in common", commonRemedy
+		return "something that all nodes have in common", d.withQueuePairs(commonRemedy)
 	}
 	return UnknownCause, "run busbw check --watch 10s on the node under load; swap the cable with a healthy node's and measure again: " +
 		"if the fault moves, it is the cable"
+}
+
+// ampleQueuePairs is the number with which NVIDIA's ngc_multinode_perf requires 90 % of a port.
+const ampleQueuePairs = 4
+
+// withQueuePairs returns the remedy for pairs that all miss a limit. It starts with the setting, which is the quickest to try.
+func (d *diagnosis) withQueuePairs(remedy string) string {
+	if !d.fewQueuePairs {
+		return remedy
+	}
+	return fmt.Sprintf("try NCCL_IB_QPS_PER_CONNECTION=%d, as some NICs need several queue pairs; otherwise %s", ampleQueuePairs, remedy)
 }
 
 // slotsText names the slots that carry the part's rate.

@@ -47,7 +47,10 @@ type Input struct {
 	Partners, ReplacedPartners []string // with --only: those of Nodes that are not being accepted, and earlier ones
 	Count                      int      // --nodes; 0 if it was not given
 	OtherWorkers               []string // those that were present, and are not among Nodes
+	LostHosts                  []string // those whose worker is dead, and that are not among Nodes
 	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
+
+	PairCaveats []string // what the pair tests left out: GPU memory, ports or leaves
 
 	SetupFault  string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
 	SetupRemedy string // "" if SetupFault includes it
@@ -93,6 +96,7 @@ type Report struct {
 	fit            map[string]fit  // by node
 	shared         sharing
 	advice         advice
+	showsLineRate  bool     // the screen has the share of the line rate
 	unexamined     []string // the short form of NotExamined
 }
 

@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 )
 
 // forProfile returns the part of the input that the profile judges.
@@ -32,7 +33,7 @@ type Block struct {
 	Alike    bool            // all blocks of its size miss the limit, and it is not slower than the others
 	Measured record.Measured // without a Test
 	onNCCL   bool
-	channels profile.Channels
+	channels ncclpath.Path
 }
 
 // JudgeBlocks judges each set of several nodes that was measured against each limit that applies to it.

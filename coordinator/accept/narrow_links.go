@@ -36,7 +36,7 @@ func (in *Input) withNarrowLinksJudged() []record.Finding {
 
 // narrowCard reports whether f warns that a card uses too few lanes, and returns that card's highest PCIe generation.
 func (in *Input) narrowCard(f *record.Finding) (gen int, isNarrow bool) {
-	if f.ID != findingid.PCIeLink || f.Verdict != record.Warn || f.Slot == nil {
+	if f.ID != findingid.PCIeLink || f.Verdict != record.Warn || f.Slot == nil || f.State == record.ByDesign {
 		return 0, false
 	}
 	for _, t := range in.Topologies {

@@ -9,6 +9,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -41,7 +42,7 @@ func (in *Input) networkBlocks() (best []profile.Outcome) {
 				fastest = o
 			}
 		}
-		fastest.Finding.Measured.Heading += ", network"
+		fastest.Finding.Measured.AddCondition("network")
 		fastest.Finding.Measured.Test += ", without NVLink between nodes"
 		best = append(best, fastest)
 	}
@@ -158,10 +159,10 @@ func (in *Input) withNetworkResults(rows []record.Finding) []record.Finding {
 // unjudgedOverNVLink returns the collectives of all nodes that ran only on NVLink, as findings without a limit.
 func (in *Input) unjudgedOverNVLink() (out []record.Finding) {
 	results := sliceutil.Filter(in.Results, func(r record.Result) bool {
-		return r.Scope == record.GlobalScope && profile.ChannelsOf(r.Effective).OnlyNVLink()
+		return r.Scope == record.GlobalScope && ncclpath.Of(r.Effective).OnlyNVLink()
 	})
 	for _, o := range new(profile.Acceptance).NetworkOutcomes(results) {
-		o.Finding.Measured.Heading += ", NVLink"
+		o.Finding.Measured.AddCondition("NVLink")
 		out = append(out, o.Finding)
 	}
 	return out

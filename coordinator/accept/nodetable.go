@@ -75,7 +75,8 @@ func hasColumn(m record.Measured) bool { return hasValue(m) && m.Test != "" }
 
 func columnOf(f *record.Finding) record.NodeTest {
 	m := &f.Measured
-	return record.NodeTest{Name: m.Test, Heading: m.Heading, Unit: m.Unit, AtMost: m.AtMost, Network: m.Network, Expected: f.Want}
+	return record.NodeTest{Name: m.Test, Heading: m.Heading, Unit: m.Unit, AtMost: m.AtMost, Network: m.Network, Expected: f.Want,
+		Collective: m.Collective}
 }
 
 func cellOf(f *record.Finding) *record.NodeCell {

@@ -34,8 +34,11 @@ func (in *Input) fabricFault() *record.Finding {
 func ConcludePairs(in Input) conclusion.Conclusion {
 	in.onlyPairs = true
 	c := in.concludeTable()
-	warning := slices.IndexFunc(in.Findings, func(f record.Finding) bool { return f.Verdict == record.Warn })
+	warning := slices.IndexFunc(in.Findings, func(f record.Finding) bool { return f.Verdict == record.Warn && f.State != record.ByDesign })
 	c.Found = in.Pairs.Found() || warning >= 0
+	if warning < 0 && c.Verdict == record.Pass {
+		warning = slices.IndexFunc(in.Findings, func(f record.Finding) bool { return f.State == record.ByDesign })
+	}
 	if warning >= 0 && c.Verdict != record.Fail && !in.Pairs.Found() && !slices.ContainsFunc(in.Findings, BrokeOff) {
 		f := &in.Findings[warning]
 		c.Verdict, c.Nodes = record.Warn, "WARN: "+textfmt.Words(f.Node, f.Subject)+": "+f.Got
@@ -140,10 +143,8 @@ func (in *Input) pairSummary(verdict record.Verdict, noun string, good, all []st
 	switch {
 	case len(failed) > 0:
 		clauses = append(clauses, formatShare(failed, len(all), noun, "failed"))
-	case fabric != nil && fabric.Verdict == verdict && fabric.ID == findingid.Oversubscription:
-		clauses = append(clauses, "the fabric is oversubscribed")
 	case fabric != nil && fabric.Verdict == verdict:
-		clauses = append(clauses, "the pairs are far below the line rate")
+		clauses = append(clauses, fabricClause(fabric))
 	case verdict == record.Fail:
 		clauses = append(clauses, "a test between "+noun+"s failed")
 	case verdict == record.Warn && len(suspected) == 0:
@@ -168,6 +169,17 @@ func (in *Input) pairSummary(verdict record.Verdict, noun string, good, all []st
 		clauses = append(clauses, textfmt.Count(o.Count, "pair")+" unknown")
 	}
 	return strings.Join(clauses, "; ")
+}
+
+// fabricClause states a finding of fabricFault in a few words.
+func fabricClause(f *record.Finding) string {
+	switch f.ID {
+	case findingid.Oversubscription:
+		return "the fabric is oversubscribed"
+	case findingid.NodesEqual:
+		return "the nodes have different numbers of ports"
+	}
+	return "the pairs are far below the line rate"
 }
 
 // classifyNotPassed sorts the nodes of all that are not in good by their worst finding: fail, warn or any other.
@@ -299,6 +311,13 @@ func (in *Input) largestAllReduce() (best *record.Result, gbps float64) {
 		}
 	}
 	return best, gbps
+}
+
+// hasOnlyLineRate reports whether the line rate is all that the network can be compared with, because no profile has limits.
+func (in *Input) hasOnlyLineRate() bool {
+	r, _ := in.largestAllReduce()
+	hasLimits := in.Profile != nil && len(in.Profile.Limits) > 0
+	return r != nil && r.Limit != nil && r.Limit.IsLineRate() && !hasLimits
 }
 
 // limitText returns the hardware limit of the largest test and the share of it that was reached. It returns "" if

@@ -80,7 +80,7 @@ const slowNodeRemedy = "compare this node's NVLinks, PCIe links, clocks and memo
 // peerFindings compares the nodes, or blocks of nodes, that ran the same collective at the same time.
 func (in *Input) peerFindings() (out []record.Finding) {
 	warned := map[string]bool{} // blocks, by their hosts
-	onNCCL := in.index().onNCCL
+	onNCCL, builds := in.index().onNCCL, in.gpuBuilds()
 	for i := range in.Results {
 		r := &in.Results[i]
 		if !isWithinEachNode(r) && r.Scope != record.BlockScope {
@@ -95,21 +95,22 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			out = append(out, slowBlocks(r, newPeerGroup(vs), warned)...)
 			continue
 		}
-		peers := peersInTest(r, vs)
+		peersOf := likeNodes(r, vs, builds)
 		subject := fmt.Sprintf("%s inside the node, %s", r.Op, profile.Size(r.Bytes))
 		if r.Engine == record.NCCLEngine {
 			subject += ", on NCCL"
 		}
 		for g, v := range vs {
+			peers := peersOf[g]
 			f := record.Finding{ID: findingid.NodeSpeed, Verdict: record.Pass, Node: r.Hosts[g], Subject: subject}
 			f.Got, f.Want = peers.compare(v, "nodes")
 			f.Measured = peers.measured(subject, v)
 			profile.SetCollective(&f.Measured, r, 1)
 			switch {
 			case peers.isNoisy():
-				f.Verdict, f.Want = record.Unknown, noiseText(vs, peers.margin/peers.median)
+				f.Verdict, f.Want = record.Unknown, noiseText(peers.gbps, peers.margin/peers.median)
 			case peers.isTooSmall():
-				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(vs))
+				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(peers.gbps))
 			case peers.isSlow(v):
 				f.Verdict, f.Remedy = record.Fail, onNCCL[f.Node].remedy()
 			}

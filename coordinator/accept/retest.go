@@ -123,7 +123,8 @@ func (in *Input) newRetester(nodes []NodeReport, set []record.Finding) *retester
 		}
 	}
 	if in.Pairs != nil {
-		t.shared = t.shared || slices.ContainsFunc(in.Pairs.Culprits, isSharedPart) || record.Worst(in.Pairs.Fabric) == record.Fail
+		failsFabric := func(f record.Finding) bool { return f.Verdict == record.Fail && f.Node == "" }
+		t.shared = t.shared || slices.ContainsFunc(in.Pairs.Culprits, isSharedPart) || slices.ContainsFunc(in.Pairs.Fabric, failsFabric)
 	}
 	missedLimits := 0
 	for _, f := range set {

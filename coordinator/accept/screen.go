@@ -51,13 +51,16 @@ func (r *Report) newScreen() *Screen {
 	s := &screenBuilder{Screen: Screen{NotExamined: r.unexamined, Diagnoses: r.openDiagnoses()}, fixes: map[string]bool{}}
 	s.closing = conclusion.Conclusion{
 		Verdict: r.Verdict, Nodes: r.Conclusion.Nodes, Status: r.statusText(), Data: r.Conclusion.Data, Note: r.Conclusion.Note,
-		Unjudged: r.advice.pathGap,
+		Unjudged: r.advice.unjudged,
 	}
 	if !r.advice.isListed {
 		s.closing.Behind = r.Conclusion.Behind
 	}
 	if !render.HasFigures(&r.Details) {
 		s.closing.Speed = r.Conclusion.Speed
+	}
+	if r.showsLineRate {
+		s.closing.Limit = r.Conclusion.Limit
 	}
 	s.addCauses(r.Causes)
 	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }

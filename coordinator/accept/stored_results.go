@@ -19,7 +19,7 @@ func WorstMeasured(results []record.Result) (worst []record.ClusterResult) {
 		if !hasValue(m) {
 			return
 		}
-		test := record.NodeTest{Heading: m.Heading, Unit: "GB/s", Network: m.Network}
+		test := record.NodeTest{Heading: m.Heading, Unit: "GB/s", Network: m.Network, Collective: m.Collective}
 		if i, seen := at[test]; seen {
 			worst[i].Value = min(worst[i].Value, m.Value)
 			return

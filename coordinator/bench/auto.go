@@ -10,6 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -25,6 +26,24 @@ type autoChoice struct {
 // model omits the load on the switches between rails.
 const crossRailPenalty = 1.05
 
+// minWireBoundBytes is the size from which auto leaves out the algorithms that ignore nodes. Their estimates depend on
+// the root, and on the measured number of ranks per NIC, which a burst or a busy CPU can hide.
+const minWireBoundBytes = 16 << 20
+
+// forkPenalty weighs against trees in a large broadcast from host memory. The root's two connections share its link unequally, which
+// the estimates omit. make bench-wire measures up to 15 % for that, and nothing for a chain.
+const forkPenalty = 1.05
+
+// frugalCandidates returns the candidates that send no data between two nodes repeatedly, or all if none does.
+func frugalCandidates(op collectives.Op, candidates []string) []string {
+	repeats := func(name string) bool { return schedule.HasTrait(op, name, schedule.IgnoresNodes) }
+	frugal := slices.DeleteFunc(slices.Clone(candidates), repeats)
+	if len(frugal) == 0 {
+		return candidates
+	}
+	return frugal
+}
+
 // chooseByModel returns the two candidates with the shortest estimated time on a layout.
 func chooseByModel(
 	l collectives.Layout, op collectives.Op, channels int, bytes, chunk int64, candidates []string, crossNIC string,
@@ -34,6 +53,10 @@ func chooseByModel(
 		seconds float64
 		weighed float64
 	}
+	if l.PerNode > 1 && bytes >= minWireBoundBytes {
+		candidates = frugalCandidates(op, candidates)
+	}
+	isWireBoundBroadcast := op == collectives.Broadcast && bytes >= minWireBoundBytes && l.Nodes > 2 && !l.OnDevices
 	var all []guess
 	for _, name := range candidates {
 		t, ok := l.Estimate(op, name, bytes, chunk, channels)
@@ -41,8 +64,11 @@ func chooseByModel(
 			continue
 		}
 		g := guess{name, t, t}
-		if crossNIC != "1" && !l.IsRailLocal(op, name) {
+		if crossNIC != "1" && l.Rails != 1 && !l.IsRailLocal(op, name) {
 			g.weighed *= crossRailPenalty
+		}
+		if isWireBoundBroadcast && !schedule.HasTrait(op, name, schedule.Linear) {
+			g.weighed *= forkPenalty
 		}
 		all = append(all, g)
 	}

@@ -26,7 +26,7 @@ type commander interface {
 //   - the caller sets the exported ones.
 //   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory, and
 //     ncclWire and ncclHow. Survey sets only session, and nothing can be measured after it.
-//   - each case sets turnOf and byNode, and adds to proved and connected. The first also sets addrsSent and inventoried.
+//   - each case sets turnOf, byNode and ncclSockets, and adds to proved and connected. The first also sets addrsSent and inventoried.
 //   - a case on NCCL sets ncclKey, ncclIDs and ncclNotes. Its IDs hold until the groups change.
 //
 // Of what Open has set, SetRequest replaces req, selectPort changes bundles, and measuring the limits again changes
@@ -56,33 +56,38 @@ type Bench struct {
 	mixedSharing  bool          // only some nodes share a machine, so no limit is known
 	verbs         *record.Verbs // set if nodes use RDMA; nil: TCP
 	bundles       bundles
-	notes         []string // added to every inter-node result
-	unpaired      error    // why the ports cannot be connected; nil: they can
-	railsIsolated error    // why traffic cannot cross rails; nil: it can
-	gpu           bool     // buffers are in GPU memory
-	islands       [][]int  // with gpu: each node's island per local rank
-	gpuNotes      []string // with gpu: added to every result
-	ncclKey       string   // the groups that ncclIDs belong to
-	ncclIDs       [][]byte // ncclUniqueId of each group's communicator
-	ncclNotes     []string // added to every NCCL result
-	ncclWire      float64  // Machine.Wire for NCCL; 0: unknown
-	ncclHow       string   // Machine.WireHow for NCCL
+	notes         []string    // added to every inter-node result
+	gaps          record.Gaps // likewise
+	unpaired      error       // why the ports cannot be connected; nil: they can
+	railsIsolated error       // why traffic cannot cross rails; nil: it can
+	gpu           bool        // buffers are in GPU memory
+	islands       [][]int     // with gpu: each node's island per local rank
+	gpuNotes      []string    // with gpu: added to every result
+	ncclKey       string      // the groups that ncclIDs belong to
+	ncclIDs       [][]byte    // ncclUniqueId of each group's communicator
+	ncclNotes     []string    // added to every NCCL result
+	ncclWire      float64     // Machine.Wire for NCCL; 0: unknown
+	ncclHow       string      // Machine.WireHow for NCCL
 
-	byNode []map[string]string // see EffectiveByNode
+	byNode      []map[string]string // see EffectiveByNode
+	ncclSockets launch.Interfaces   // of the slowest node in the last case; zero if any node's rate is unknown
 }
 
 // commandGrace is added to a command's expected duration to get its timeout. Connecting hundreds of ranks and
 // touching gigabytes is slow on a weak machine.
 const commandGrace = 60 * time.Second
 
+func (b *Bench) openBody() launch.OpenBody {
+	req := b.req
+	gpus := req.Memory == MemoryGPU || req.Memory == MemoryAuto
+	return launch.OpenBody{Token: b.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus, OnlyBarriers: req.onlyBarriers()}
+}
+
 // Open makes every node listen, checks that the nodes are compatible, chooses memory and transport, and measures
 // the hardware limits. It returns the lines of the run's header.
 func (b *Bench) Open(ctx context.Context, session commander, req *Request) (facts []string, err error) {
 	b.session, b.req = session, req
-	replies, err := ask[launch.OpenReply](ctx, b, launch.KindOpen, func(int) any {
-		gpus := req.Memory == MemoryGPU || req.Memory == MemoryAuto
-		return launch.OpenBody{Token: b.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus, OnlyBarriers: req.onlyBarriers()}
-	}, commandGrace)
+	replies, err := ask[launch.OpenReply](ctx, b, launch.KindOpen, func(int) any { return b.openBody() }, commandGrace)
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,8 @@ func (b *Bench) equalizePorts(ctx context.Context, nodes []launch.OpenReply) err
 			return err
 		}
 		for i, reply := range replies {
-			reply.Notes = nodes[i].RDMA.Notes // only the first reply has the error of a port that failed to open
+			// Only the first reply has the error of a port that failed to open.
+			reply.Notes, reply.OnePort = nodes[i].RDMA.Notes, nodes[i].RDMA.OnePort
 			nodes[i].RDMA = reply
 		}
 	}
@@ -63,7 +64,7 @@ func (b *Bench) describeShortage(nodes []launch.OpenReply, widths []int, most in
 	node := slices.Index(widths, width)
 	ports := nodes[node].RDMA
 	rank := slices.Index(ports.Available, width)
-	note := record.FewerPortsNote + fmt.Sprintf("%s, although some GPUs have %d: local rank %d of %s has only %s",
+	note := fmt.Sprintf("each rank uses %s, although some GPUs have %d: local rank %d of %s has only %s",
 		textfmt.Count(width, "RDMA port"), most, rank, launch.NodeName(b.Nodes, node), textfmt.Clean(ports.Rails[rank].Name, 128))
 	if unused := slices.Concat(ports.Inactive, ports.Aside); len(unused) > 0 {
 		note += " (" + textfmt.Clean(strings.Join(unused, "; "), 400) + ")"
@@ -129,47 +130,6 @@ func (b *Bench) railsPerRank() int {
 	return max(1, b.bundles.width)
 }
 
-// OnEveryRail returns the pairs of a round on every rail.
-func (b *Bench) OnEveryRail(round [][2]int) []record.Pair {
-	var pairs []record.Pair
-	for _, nodes := range round {
-		for rail := range b.commonRanks() * b.railsPerRank() {
-			pairs = append(pairs, record.Pair{A: nodes[0], B: nodes[1], Rail: rail})
-		}
-	}
-	return pairs
-}
-
-// PairCases returns the cases that test pairs: one for each port of a rank that the pairs use.
-func (b *Bench) PairCases(req *Request, pairs []record.Pair, d Direction, bytes int64) ([]Case, error) {
-	if b.railsPerRank() == 1 {
-		c, err := req.PairCase(b.Nodes, pairs, d, bytes)
-		return []Case{c}, err
-	}
-	ranks := b.commonRanks()
-	var cases []Case
-	for port := range b.railsPerRank() {
-		var byRail, byRank []record.Pair
-		for _, p := range pairs {
-			if p.Rail/ranks == port {
-				byRail = append(byRail, p)
-				byRank = append(byRank, record.Pair{A: p.A, B: p.B, Rail: p.Rail % ranks})
-			}
-		}
-		if len(byRail) == 0 {
-			continue
-		}
-		c, err := req.PairCase(b.Nodes, byRank, d, bytes)
-		if err != nil {
-			return nil, err
-		}
-		c.pairs = byRail
-		c.port = port + 1
-		cases = append(cases, c)
-	}
-	return cases, nil
-}
-
 // railOf returns the port, or with --rails the ports, of a node's rail in pair tests.
 func (b *Bench) railOf(node, rail int) launch.Rail {
 	rails := b.opened[node].RDMA.Rails
@@ -180,10 +140,10 @@ func (b *Bench) railOf(node, rail int) launch.Rail {
 	return rails[rail%ranks].Members[rail/ranks]
 }
 
-// verbsOf describes the queue pairs of a case. For a test of single ports it lists the ports by node and rail.
+// verbsOf describes the queue pairs of a case. For a pair test it lists the ports by node and rail.
 func (b *Bench) verbsOf(c Case) *record.Verbs {
 	verbs := *b.verbs
-	if c.port == 0 {
+	if c.pairs == nil {
 		return &verbs
 	}
 	verbs.Rails = nil

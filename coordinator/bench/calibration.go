@@ -130,8 +130,8 @@ func (b *Bench) applyLimits(_ context.Context, nodes []launch.OpenReply) (facts 
 		}
 	}
 	if b.machine.Memory > 0 {
-		facts = append(facts, fmt.Sprintf("memory bandwidth of %s: %.1f GB/s (%s)",
-			b.Nodes[slowest].Host, b.machine.Memory, b.machine.MemoryHow))
+		facts = append(facts, fmt.Sprintf("memory bandwidth of %s: %s GB/s (%s)",
+			b.Nodes[slowest].Host, textfmt.PreciseRate(b.machine.Memory), b.machine.MemoryHow))
 	} else {
 		facts = append(facts, "memory bandwidth: not measured")
 	}
@@ -217,8 +217,8 @@ func (b *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.Lim
 	r := replies[slowest]
 	b.machine.Shared = nodesOn[nodes[0].Machine]
 	b.machine.Memory, b.machine.MemoryHow = *r.MemoryGBps*float64(least), textfmt.Clean(r.MemoryHow, 200)
-	return []string{fmt.Sprintf("GPU memory bandwidth: %.1f GB/s per GPU (%s%s)",
-		*r.MemoryGBps, b.machine.MemoryHow, slowestOn(b.Nodes, replies, func(r launch.LimitsReply) float64 { return *r.MemoryGBps }))}
+	return []string{fmt.Sprintf("GPU memory bandwidth: %s GB/s per GPU (%s%s)", textfmt.PreciseRate(*r.MemoryGBps), b.machine.MemoryHow,
+		slowestOn(b.Nodes, replies, func(r launch.LimitsReply) float64 { return *r.MemoryGBps }))}
 }
 
 // setPeerLimit sets the rate between the GPUs of a node to the lowest of all nodes, and returns header lines. The
@@ -239,8 +239,8 @@ func (b *Bench) setPeerLimit(replies []launch.LimitsReply) []string {
 	}
 	p := replies[where].Peer
 	b.machine.Peer, b.machine.PeerName, b.machine.PeerHow = p.GBps, textfmt.Clean(p.Name, 20), textfmt.Clean(p.How, 200)
-	return []string{fmt.Sprintf("%s: %.1f GB/s per rank and direction (%s%s)",
-		b.machine.PeerName, p.GBps, b.machine.PeerHow, slowestOn(b.Nodes, replies, func(r launch.LimitsReply) float64 { return r.Peer.GBps }))}
+	return []string{fmt.Sprintf("%s: %s GB/s per rank and direction (%s%s)", b.machine.PeerName, textfmt.PreciseRate(p.GBps),
+		b.machine.PeerHow, slowestOn(b.Nodes, replies, func(r launch.LimitsReply) float64 { return r.Peer.GBps }))}
 }
 
 // setWireLimit sets the rate between nodes and returns header lines. It is that of the RDMA ports, of loopback if
@@ -258,7 +258,7 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 			return []string{"loopback stream: not measured"}
 		}
 		b.machine.Wire, b.machine.WireName, b.machine.WireHow = *r.LoopbackGBps, record.LoopbackLimit, r.LoopbackHow
-		return []string{fmt.Sprintf("loopback stream: %.2f GB/s (%s)", *r.LoopbackGBps, r.LoopbackHow)}
+		return []string{fmt.Sprintf("loopback stream: %s GB/s (%s)", textfmt.PreciseRate(*r.LoopbackGBps), r.LoopbackHow)}
 	}
 	least, where := 0.0, 0
 	for i, n := range nodes {
@@ -272,7 +272,7 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 	}
 	b.machine.Wire = least * float64(len(nodes)) // all nodes send at once
 	b.machine.WireName, b.machine.WireHow = record.LineRateLimit, "speed that the kernel reports for "+nodes[where].Iface
-	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s%s)", least, nodes[where].Iface,
+	return []string{fmt.Sprintf("NIC line rate: %s GB/s per node (%s%s)", textfmt.PreciseRate(least), nodes[where].Iface,
 		slowestOn(b.Nodes, nodes, func(n launch.OpenReply) float64 { return *n.LineGBps }))}
 }
 
@@ -296,7 +296,8 @@ func (b *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 			b.Nodes[where].Host, how)}
 	}
 	b.machine.Wire, b.machine.WireName, b.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how
-	return []string{fmt.Sprintf("NIC line rate: %.2f GB/s per node (%s%s)", least, how, b.slowestPortsOn(nodes, used, mtu))}
+	return []string{fmt.Sprintf("NIC line rate: %s GB/s per node (%s%s)",
+		textfmt.PreciseRate(least), how, b.slowestPortsOn(nodes, used, mtu))}
 }
 
 // slowestNodeRate returns the lowest payload rate of any node's ports in GB/s, its source, and that node. The rate

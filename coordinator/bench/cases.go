@@ -37,9 +37,12 @@ type Case struct {
 	pairs        []record.Pair // in scope "pairs": the pair of each group
 	blocks       [][]int       // in scope "blocks": the nodes of each group
 	port         int           // in pair tests: the one RDMA port that each rank uses, counted from 1; 0: all
-	turn         int           // in pair tests: of the rails that share a port; see PairRounds.turns
-	params       collectives.Params
-	pieces       int
+	turn         int           // in pair tests: of the rails that share a port; see Bench.inTurns
+
+	pairPorts *record.PairPorts // in pair tests
+
+	params collectives.Params
+	pieces int
 	// candidates are the algorithms that auto may choose; runnerUp is its second choice.
 	candidates []string
 	runnerUp   *record.RunnerUp
@@ -435,9 +438,9 @@ func CountSeries(cases []Case) int {
 
 // FailedResults returns records with the error why, for cases that a launch could not measure.
 func (r *Request) FailedResults(
-	run string, launch int, nodes []launch.Node, source string, cases []Case, why error,
+	run string, launch int, nodes []launch.Node, source string, cases []Case, inGPU bool, why error,
 ) (all []record.Result) {
-	s := &Bench{Run: run, Launch: launch, Nodes: nodes, Source: source, req: r}
+	s := &Bench{Run: run, Launch: launch, Nodes: nodes, Source: source, req: r, gpu: inGPU}
 	for _, c := range cases {
 		res := s.NewResult(c)
 		res.Error = why.Error()

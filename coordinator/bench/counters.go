@@ -9,6 +9,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -20,13 +21,14 @@ func (b *Bench) collectCounters(ctx context.Context, res *record.Result) error {
 	}
 	res.NVLink = b.busiestNVLink(replies)
 	res.Staged = stagedShare(replies)
+	b.ncclSockets = slowestSockets(replies)
 	b.noteDataDirect(res)
 	byName := map[string]*record.Counter{}
 	var names []string
 	for i, r := range replies {
 		res.Effective, b.byNode = mergeEffective(res.Effective, r.Effective), append(b.byNode, mergeEffective(nil, r.Effective))
-		if res.OnNCCL() && res.Scope != record.IntraScope && len(b.Nodes) > 1 && !usedOnlyRDMA(r.Effective) {
-			res.Limit = nil // NCCL used a network whose rate is unknown
+		if res.OnNCCL() && res.Scope != record.IntraScope && len(b.Nodes) > 1 && !ncclpath.Of(r.Effective).OnlyVerbs() {
+			res.Limit = nil // it is that of the RDMA ports; see setSocketLimit
 		}
 		if r.Unread != "" {
 			res.Notes = append(res.Notes,

@@ -60,6 +60,9 @@ func (b *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.
 		Config: map[string]string{record.DeviceName: textfmt.Clean(t.Device, 200), record.DeviceKind: textfmt.Clean(t.Kind, 100)},
 		Source: b.Source, Error: textfmt.Clean(t.Error, 600),
 	}
+	if t.SlotGbps > 0 {
+		r.Config[record.DeviceSlotGbps] = fmt.Sprint(t.SlotGbps)
+	}
 	for _, n := range t.Notes[:min(len(t.Notes), 8)] {
 		r.Notes = append(r.Notes, textfmt.Clean(n, 300))
 	}

@@ -8,6 +8,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -15,6 +16,7 @@ import (
 const (
 	maxEffective    = 320 // number of names: NCCL reports each variable that it reads
 	maxEffectiveLen = 300
+	maxChannelsLen  = 4 << 10  // bytes of the channels of one node
 	maxWarningsLen  = 16 << 10 // bytes of the warnings of all nodes
 )
 
@@ -41,11 +43,28 @@ func mergeEffective(all, more map[string]string) map[string]string {
 		case !ok && len(all) >= maxEffective:
 		case k == record.NCCLWarnings:
 			all[k] = mergeWarnings(old, whole)
+		case k == record.NCCLTransports:
+			all[k] = mergeChannels(old, textfmt.Clean(whole, maxChannelsLen))
 		case !ok:
 			all[k] = v
 		case !strings.Contains("/"+old+"/", "/"+v+"/") && len(old) < maxEffectiveLen:
 			all[k] = old + "/" + v
 		}
+	}
+	return all
+}
+
+// mergeChannels adds the channels of a node. Once the list is long, it adds only those that show another path.
+func mergeChannels(all, more string) string {
+	if all == "" || more == "" {
+		return all + more
+	}
+	if strings.Contains("/"+all+"/", "/"+more+"/") {
+		return all
+	}
+	pathOf := func(list string) ncclpath.Path { return ncclpath.Of(map[string]string{record.NCCLTransports: list}) }
+	if joined := all + "/" + more; len(all) < maxEffectiveLen || pathOf(joined) != pathOf(all) {
+		return joined
 	}
 	return all
 }

@@ -46,8 +46,11 @@ func NeighbourRounds(n int) (rounds [][][2]int) {
 // LinkTester runs link tests on a launch with one rank per node.
 type LinkTester struct {
 	Bench
-	QPs, Depth, MaxSize int           // QPs is 0 unless the user chose it
-	rails               []launch.Rail // one per node
+	QPs, Depth, MaxSize int                // QPs is 0 unless the user chose it
+	MTU                 int                // upper bound in bytes; 0: none
+	GPU                 *int               // see launch.OpenBody.LinkGPU
+	ends                []launch.PairReply // of the round, one per node
+	rails               []launch.Rail      // one per node
 	round               [][2]int
 }
 
@@ -55,7 +58,7 @@ type LinkTester struct {
 func (p *LinkTester) Open(ctx context.Context, session commander, settings map[string]string, rails []string) (facts []string, err error) {
 	p.session, p.req = session, &Request{Settings: settings, Rails: rails}
 	replies, err := ask[launch.OpenReply](ctx, &p.Bench, launch.KindOpen, func(int) any {
-		return launch.OpenBody{Token: p.Token, Rails: rails, MaxPorts: 1}
+		return launch.OpenBody{Token: p.Token, Rails: rails, MaxPorts: 1, LinkGPU: p.GPU}
 	}, commandGrace)
 	if err != nil {
 		return nil, err
@@ -71,13 +74,21 @@ func (p *LinkTester) Open(ctx context.Context, session commander, settings map[s
 		return nil, fmt.Errorf("link tests need an active RDMA port on every member, but %d of %d have none: %s",
 			len(without), len(replies), strings.Join(without[:min(8, len(without))], "; "))
 	}
+	for i, r := range replies {
+		if p.GPU != nil && len(r.GPUs.Own) == 0 {
+			return nil, fmt.Errorf("%s cannot use GPU memory: %s", launch.NodeName(p.Nodes, i), textfmt.Clean(r.GPUs.None, 400))
+		}
+	}
+	p.opened = replies
 	p.QPs, p.bundles.width = max(p.queuePairsFor(bondMembers(replies), p.QPs), 1), 1
 	err = p.arrangePorts(ctx, replies, 0)
 	if err = cmp.Or(err, p.unpaired); err != nil {
 		return nil, err
 	}
 	for _, r := range replies {
-		p.rails = append(p.rails, r.RDMA.Rails[0])
+		rail := &r.RDMA.Rails[0]
+		rail.MTU = min(rail.MTU, cmp.Or(p.MTU, rail.MTU))
+		p.rails = append(p.rails, *rail)
 	}
 	facts = append(p.collectDefaults(replies), p.chooseTransport(replies)...)
 	if p.verbs == nil {
@@ -94,11 +105,12 @@ func (p *LinkTester) Connect(ctx context.Context, round [][2]int) error {
 		peer[ab[0]], peer[ab[1]] = ab[1], ab[0]
 	}
 	opened, err := ask[launch.PairReply](ctx, &p.Bench, launch.KindPair, func(i int) any {
-		return launch.PairBody{Peer: peer[i], QPs: p.QPs, Depth: p.Depth, MaxSize: p.MaxSize}
+		return launch.PairBody{Peer: peer[i], QPs: p.QPs, Depth: p.Depth, MaxSize: p.MaxSize, MTU: p.MTU, GPU: p.GPU != nil}
 	}, commandGrace)
 	if err != nil {
 		return err
 	}
+	p.ends = opened
 	for i, o := range opened {
 		if len(o.Hello) > maxHello {
 			return fmt.Errorf("%s answers with connection data of %d bytes", launch.NodeName(p.Nodes, i), len(o.Hello))
@@ -139,10 +151,30 @@ func (p *LinkTester) Measure(ctx context.Context, t launch.PairTest) ([]record.R
 		}
 		for _, node := range ab {
 			p.addWarnings(&r, node, replies[node].Warnings)
+			if p.GPU != nil {
+				p.addGPUEnd(&r, node, replies[node].Wrong)
+			}
 		}
 		out = append(out, r)
 	}
 	return out, nil
+}
+
+// addGPUEnd records the GPU of one end of a test, and the wrong bytes that arrived there.
+func (p *LinkTester) addGPUEnd(r *record.Result, node int, wrong *int64) {
+	gpus, end := p.opened[node].GPUs, p.ends[node]
+	r.Memory, r.Staged = "cuda", new(0.0)
+	r.Effective = mergeEffective(maps.Clone(r.Effective),
+		map[string]string{record.GPURegistration: end.Registration, record.GPUModel: strings.Join(gpus.Models, "/")})
+	note := fmt.Sprintf("%s: %s on %s, by %s", p.Nodes[node].Host, gpus.Own[0], p.rails[node].Name, end.Registration)
+	if end.TooFar != "" {
+		note += "; NCCL would not use GPUDirect here: " + end.TooFar
+	}
+	if wrong != nil {
+		r.Wrong = cmp.Or(r.Wrong, new(int64))
+		*r.Wrong += *wrong
+	}
+	r.Notes = append(slices.Clip(r.Notes), textfmt.Clean(note, 400))
 }
 
 // linkLimit returns the payload rate between two ports, or nil if it is unknown.
@@ -163,13 +195,19 @@ func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes
 		Engine: record.NativeEngine, Scope: record.CrossScope, Link: record.LinkVerbs, Memory: record.MemoryHost,
 		Dtype: "uint8", Ranks: 2, Nodes: 2, Groups: len(p.round), Bytes: int64(t.Size), Count: int64(t.Size),
 		Mode: record.Pipelined, Aggregate: 1,
-		Seconds: times.Seconds, Warmup: times.Warmup, Settled: times.Settled, Source: p.Source, Notes: p.notes,
+		Seconds: times.Seconds, Warmup: times.Warmup, Settled: times.Settled, Source: p.Source, Notes: slices.Clip(p.notes),
 		Hosts: []string{p.Nodes[ab[0]].Host, p.Nodes[ab[1]].Host},
 		Config: map[string]string{"pair": p.Nodes[ab[0]].Host + " to " + p.Nodes[ab[1]].Host,
 			"depth": strconv.Itoa(p.Depth), "queue_pairs": strconv.Itoa(p.QPs), "messages": strconv.Itoa(times.Messages)},
 		Verbs: new(*p.verbs),
 	}
 	maps.Copy(r.Config, p.req.Settings)
+	if p.MTU > 0 {
+		r.Config["mtu"] = strconv.Itoa(p.MTU)
+	}
+	if active := min(a.MTU, b.MTU); active < p.MTU { // as in perftest
+		r.Notes = append(r.Notes, fmt.Sprintf("the MTU is lowered from %d to %d, the active MTU of a port", p.MTU, active))
+	}
 	r.Effective = p.defaults.effective
 	r.Verbs.Rails = []string{p.verbs.Rails[ab[0]], p.verbs.Rails[ab[1]]}
 	switch kind := strings.TrimSuffix(t.Kind, naming.Latency); {

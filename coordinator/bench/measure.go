@@ -13,6 +13,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -40,6 +41,7 @@ func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 		if err := b.collectCounters(ctx, &res); err != nil {
 			return res, err
 		}
+		b.setSocketLimit(c, &res)
 	}
 	if err := b.remeasureLimits(ctx, c, &res); err != nil {
 		return res, err
@@ -76,6 +78,7 @@ func (b *Bench) setUp(ctx context.Context, c Case, res *record.Result) (err erro
 	body := b.caseBody(c)
 	if c.nccl {
 		if res.Error = b.sharedGPUReason(c); res.Error != "" {
+			res.ErrorKind = record.ErrorRefused
 			return nil
 		}
 		if body.NCCL, err = b.ncclUniqueIDs(ctx, c); err != nil {
@@ -103,8 +106,11 @@ func (b *Bench) setUp(ctx context.Context, c Case, res *record.Result) (err erro
 func (b *Bench) takeCaseReplies(c Case, body launch.CaseBody, replies []launch.CaseReply, res *record.Result) error {
 	for i, r := range replies {
 		switch {
+		case r.Refused != "" && r.Occupied:
+			res.Error = fmt.Sprintf("node %s: %s; nvidia-smi lists the processes that occupy its memory", b.Nodes[i].Host, r.Refused)
+			return nil
 		case r.Refused != "":
-			res.Error = fmt.Sprintf("node %s: %s", b.Nodes[i].Host, r.Refused)
+			res.Error, res.ErrorKind = fmt.Sprintf("node %s: %s", b.Nodes[i].Host, r.Refused), record.ErrorRefused
 			return nil
 		case r.Registered != body.Register:
 			res.Error = fmt.Sprintf("node %s: its busbw cannot register buffers with NCCL: install the same version on all nodes",
@@ -136,7 +142,7 @@ func (b *Bench) describePath(c Case, res *record.Result) {
 	res.Notes = slices.Concat(res.Notes, b.gpuNotes, b.timingNotes(c), b.layoutNotes(c), b.quotaNotesOf(c))
 	leavesProcess := res.Link != record.LinkMemory && res.Link != record.LinkNone && !b.gpu
 	if leavesProcess || res.Over(record.LinkTCP) || res.Over(record.LinkVerbs) {
-		res.Notes = append(res.Notes, b.notes...)
+		res.Notes, res.Gaps = append(res.Notes, b.notes...), b.gaps
 	}
 	if res.Over(record.LinkTCP) {
 		res.Effective = mergeEffective(res.Effective, b.network)
@@ -229,7 +235,7 @@ func (b *Bench) checkData(ctx context.Context, c Case, res *record.Result) error
 func (b *Bench) NewResult(c Case) record.Result {
 	res := record.Result{
 		Format: 1, Time: time.Now().UTC(), Run: b.Run, Launch: b.Launch, Verb: b.req.Verb,
-		Planned: b.req.Planned, Op: c.op.String(), Algorithm: c.algo, Auto: c.auto,
+		Planned: b.req.Planned, LoweredFrom: b.req.LoweredFrom, Op: c.op.String(), Algorithm: c.algo, Auto: c.auto,
 		Engine: record.NativeEngine, Scope: c.scope, Memory: record.MemoryHost, Dtype: c.dtype.String(),
 		Ranks: len(c.groups[0]), Nodes: len(b.Nodes),
 		Groups: len(c.groups), Pairs: c.pairs, Bytes: c.count * int64(c.dtype.Size()), Count: c.count, InPlace: c.inPlace,
@@ -239,12 +245,12 @@ func (b *Bench) NewResult(c Case) record.Result {
 	if res.Bytes != c.bytes {
 		res.Asked = c.bytes
 	}
-	res.RunnerUp, res.Blocks = c.runnerUp, c.blocks
+	res.RunnerUp, res.Blocks, res.PairPorts = c.runnerUp, c.blocks, c.pairPorts
 	if c.nccl {
 		res.Engine, res.Algorithm, res.Config = c.engine(), c.engine(), b.req.NCCL
 		res.Layout = cmp.Or(b.req.Layout, record.Processes)
-	} else if !b.req.ReleasedSchedules {
-		res.Schedules = record.ScheduleVersion
+	} else {
+		res.Schedules = b.req.scheduleVersion()
 	}
 	b.defaults.addTo(&res)
 	if c.op.Blocked() {
@@ -278,11 +284,16 @@ func (b *Bench) config() map[string]string {
 
 // limitOf returns the hardware limit of a case, or nil if it is unknown.
 func (b *Bench) limitOf(c Case) *record.Limit {
-	k := len(slices.Compact(slices.Clone(c.params.Nodes))) // ranks are numbered node-major
 	m := b.machine
 	if c.nccl {
 		m.Wire, m.WireName, m.WireHow = b.ncclWire, record.LineRateLimit, b.ncclHow
 	}
+	return b.limitOn(m, c)
+}
+
+// limitOn returns the limit of a case at the given rates, or nil.
+func (b *Bench) limitOn(m Machine, c Case) *record.Limit {
+	k := len(slices.Compact(slices.Clone(c.params.Nodes))) // ranks are numbered node-major
 	if c.port > 0 {
 		m.Wire /= float64(b.railsPerRank())
 		m.WireHow += fmt.Sprintf(", 1 in %d of them in use", b.railsPerRank())
@@ -299,6 +310,10 @@ func (b *Bench) limitOf(c Case) *record.Limit {
 		l.Rate = m.Wire
 	case record.LineRateLimit:
 		l.Rate, l.Each = m.Wire/float64(len(b.Nodes)), "node"
+		if c.pairs != nil { // idle nodes add nothing to a pair
+			rails := sliceutil.Count(c.pairs, func(p record.Pair) bool { return p.A == c.pairs[0].A })
+			l.GBps = min(l.GBps, l.Rate/float64(rails))
+		}
 	case m.PeerName:
 		l.Rate, l.Each = m.Peer, "rank"
 	}
@@ -330,7 +345,7 @@ func (b *Bench) analyze(c Case, res *record.Result) error {
 	if err != nil {
 		return err
 	}
-	res.Predicted, res.NICs = predicted, b.nicUse(c, sched)
+	res.Predicted, res.NICs, res.TreeOfNodes = predicted, b.nicUse(c, sched), sched.Shape().TreeOfNodes
 	res.Notes = append(res.Notes, b.idleNICNotes(c, res.NICs)...)
 	return nil
 }

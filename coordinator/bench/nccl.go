@@ -1,15 +1,16 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -97,23 +98,36 @@ func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 	allowed := func(r launch.RDMA) []launch.Rail { return r.Ports }
 	least, how, _ := slowestNodeRate(nodes, allowed, mtu)
 	if least == 0 {
-		return []string{"NCCL between nodes: network rate unknown, so these results have no limit"}
+		return []string{"NIC line rate for NCCL: that of the interfaces that it chooses for its sockets, if the kernel knows it"}
 	}
 	b.ncclWire, b.ncclHow = least*float64(len(nodes)), how
-	return []string{fmt.Sprintf("NIC line rate for NCCL: %.2f GB/s per node (%s%s)", least, how, b.slowestPortsOn(nodes, allowed, mtu))}
+	return []string{fmt.Sprintf("NIC line rate for NCCL: %s GB/s per node (%s%s)",
+		textfmt.PreciseRate(least), how, b.slowestPortsOn(nodes, allowed, mtu))}
 }
 
-// usedOnlyRDMA reports whether a node's NCCL log shows inter-node traffic only over RDMA ports, and none over
-// multi-node NVLink (MNNVL), sockets or a plugin.
-func usedOnlyRDMA(effective map[string]string) (yes bool) {
-	for way := range strings.SplitSeq(effective[record.NCCLTransports], ", ") {
-		ports := strings.HasPrefix(way, "NET/IB/")
-		if strings.Contains(way, "MNNVL") || strings.HasPrefix(way, "NET/") && !ports {
-			return false
-		}
-		yes = yes || ports
+// slowestSockets returns the interfaces of NCCL's sockets on the node where their rate is lowest.
+func slowestSockets(replies []launch.PortsReply) launch.Interfaces {
+	return slices.MinFunc(replies, func(a, b launch.PortsReply) int { return cmp.Compare(a.Sockets.LineGBps, b.Sockets.LineGBps) }).Sockets
+}
+
+// setSocketLimit gives a collective that NCCL ran over sockets the line rate of their interfaces as its limit.
+func (b *Bench) setSocketLimit(c Case, res *record.Result) {
+	onlySockets := ncclpath.Of(res.Effective).OnlySockets()
+	ownMachines := len(b.ranksPerMachine(b.opened)) == len(b.Nodes)
+	isCollectiveOfNodes := c.pairs == nil && res.NodesPerGroup() > 1
+	if !onlySockets || !ownMachines || !isCollectiveOfNodes || !(b.ncclSockets.LineGBps > 0) {
+		return
 	}
-	return yes
+	m, names := b.machine, textfmt.Clean(b.ncclSockets.Names, 100)
+	m.Wire, m.WireName = b.ncclSockets.LineGBps*float64(len(b.Nodes)), record.LineRateLimit
+	m.WireHow = "speed that the kernel reports for " + names
+	res.Limit = b.limitOn(m, c)
+	measured := record.MergeLaunches([]record.Result{*res})
+	if share, _ := measured.Share(); share > record.LimitTolerance { // that must not make the result invalid
+		res.Limit = nil
+		res.Notes = append(slices.Clip(res.Notes),
+			"no line rate: the result exceeds the speed of "+names+", which is only nominal if the interface is virtual")
+	}
 }
 
 // sharedGPUReason returns a message if two ranks of a group share a GPU, which NCCL refuses, and "" otherwise.

@@ -16,7 +16,7 @@ import (
 	"busbw/reports/record"
 )
 
-// NCCL has an inter-node limit only if it used RDMA ports of known rate. The limit counts all ports, not only those
+// NCCL has the limit of the RDMA ports only if it used nothing else. The limit counts all ports, not only those
 // of the native ranks.
 func TestLimitOfNCCL(t *testing.T) {
 	s := newTestBench(1, 1)
@@ -30,6 +30,8 @@ func TestLimitOfNCCL(t *testing.T) {
 	for ways, want := range map[string]float64{
 		"NET/IB/0/GDRDMA × 2, NET/IB/1 × 2, P2P/CUMEM × 4": 100,
 		"NET/IB/0 × 2, P2P/MNNVL × 4":                      0, // some nodes share an NVLink fabric
+		"NET/IBext_v8/0/GDRDMA × 2":                        100,
+		"NET/NCCL RDMA Plugin v9/0/GDRDMA × 2":             100,
 		"P2P/MNNVL × 24":                                   0,
 		"NET/AWS Libfabric/0 × 2":                          0,
 		"NET/Socket/0 × 2":                                 0,
@@ -51,6 +53,36 @@ func TestLimitOfNCCL(t *testing.T) {
 	s.ncclWire = 0
 	if facts := s.setNCCLWireLimit([]launch.OpenReply{{RDMA: ports}, {}}); s.ncclWire != 0 || len(facts) != 1 {
 		t.Errorf("a node without ports: %g, %q", s.ncclWire, facts)
+	}
+}
+
+func TestLimitOfNCCLOnSockets(t *testing.T) {
+	const sockets = "NET/Socket/0 × 2"
+	for name, c := range map[string]struct {
+		channels, machine string // of the second node
+		rate, busbw, want float64
+	}{
+		"the slower node":   {sockets, "b", 1.25, 1, 1.25},
+		"an unknown speed":  {sockets, "b", 0, 1, 0},
+		"a nominal speed":   {sockets, "b", 1.25, 1.4, 0},
+		"one machine":       {sockets, "a", 1.25, 1, 0},
+		"partly over ports": {"NET/IB/0 × 2, " + sockets, "b", 1.25, 1, 0},
+	} {
+		s := newTestBench(1, 1)
+		s.machine, s.opened = Machine{Shared: 1}, []launch.OpenReply{{Machine: "a"}, {Machine: c.machine}}
+		s.session = &cannedReplies{replies: []launch.PortsReply{
+			{Effective: map[string]string{record.NCCLTransports: sockets}, Sockets: launch.Interfaces{LineGBps: 5}},
+			{Effective: map[string]string{record.NCCLTransports: c.channels}, Sockets: launch.Interfaces{LineGBps: c.rate}},
+		}}
+		res := record.Result{Op: "all_reduce", Engine: "nccl", Scope: "cross", Ranks: 2, Nodes: 2, Bytes: 1e9}
+		res.Seconds = []float64{1 / c.busbw}
+		if err := s.collectCounters(t.Context(), &res); err != nil {
+			t.Fatal(err)
+		}
+		s.setSocketLimit(Case{op: collectives.AllReduce, groups: [][]int{{0, 1}}, params: collectives.Params{Nodes: []int{0, 1}}}, &res)
+		if (res.Limit != nil) != (c.want > 0) || res.Limit != nil && math.Abs(res.Limit.GBps-c.want) > 1e-9 {
+			t.Errorf("%s: limit %v, expected %g GB/s", name, res.Limit, c.want)
+		}
 	}
 }
 

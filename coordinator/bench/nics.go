@@ -49,6 +49,9 @@ func (r *Request) withEveryRail(c Case) Case {
 
 // withRails gives a case a rail for each NIC, up to NCCL_MAX_CTAS: local ranks that share a NIC on no node.
 func (b *Bench) withRails(c Case) Case {
+	if c.params.Rails == nil && !c.nccl && !b.req.TreeOfRanks {
+		c.params.Rails = []int{0} // fits every group, whatever its nodes
+	}
 	if c.nccl || !b.req.mayUseRails(c) || b.opened == nil {
 		return c
 	}
@@ -124,7 +127,7 @@ func (b *Bench) idleNICNotes(c Case, use *record.NICUse) []string {
 		note += ", because the nodes have different numbers of ranks"
 	case most < use.Available:
 		note += fmt.Sprintf(", because %s is %d", ncclenv.MaxCTAsName, most)
-	case use.Rails < len(c.params.Rails):
+	case max(1, use.Rails) < len(c.params.Rails):
 		note += " at sizes too small to divide among them"
 	}
 	return []string{note}

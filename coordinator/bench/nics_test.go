@@ -66,7 +66,7 @@ func TestChannelForEachNIC(t *testing.T) {
 		algorithm := []string{"ring", "tree"}[rng.IntN(2)]
 		s, c := benchOnNICs(t, globalRequest(op, algorithm, most), slices.Repeat([][]int{node}, 2+rng.IntN(3))...)
 		r, want := analyzed(t, s, c), min(count, most)
-		if flatTree := most == 1 && algorithm == "tree"; r.NICs.Available != count || r.NICs.Used != want && !flatTree {
+		if r.NICs.Available != count || r.NICs.Used != want {
 			t.Errorf("%s on NICs %v with at most %d channels: %+v, want %d used", c, node, most, r.NICs, want)
 		}
 		if noted := strings.Contains(strings.Join(r.Notes, ""), "because NCCL_MAX_CTAS is"); noted != (r.NICs.Used < count) {

@@ -69,7 +69,7 @@ func (p *PairRounds) survey(ctx context.Context, all []record.Result) ([]record.
 			if time.Now().After(p.Deadline) {
 				return ErrBudget
 			}
-			res, err := p.measurePairs(ctx, p.Bench.OnEveryRail(round), d, len(all)+p.Bench.railsPerRank())
+			res, err := p.measurePairs(ctx, p.tester().onEveryRail(round), d, len(all)+p.Bench.railsPerRank()*p.tester().Turns(round))
 			if err != nil {
 				return err
 			}

@@ -22,12 +22,12 @@ type PairRounds struct {
 	Deadline time.Time                              // no measurement starts after it
 	// ProbeTime is how far tests of single suspects may still move Deadline, so that faults do not cost others their verdict.
 	ProbeTime time.Duration
+	// FreeTurns makes each turn on a port but the first move Deadline, so that nodes with shared ports get as many rounds.
+	FreeTurns bool
 	// Record is called with each result and the expected total number of results.
 	Record func(r record.Result, expected int) error
 
 	measure func(context.Context, Case) (record.Result, error) // replaces Bench.Measure in tests
-
-	turnCount int // see turns; 0 until it is known
 }
 
 // latencyBytes is the message size of the latency test.
@@ -40,11 +40,10 @@ var ErrBudget = errors.New("the time budget ran out before all rounds were measu
 func (p *PairRounds) Measure(ctx context.Context) (all []record.Result, err error) {
 	rounds := pairs.Rounds(len(p.Bench.Nodes), p.Rounds)
 	ways := []Direction{Forward, Reverse, Both}
-	expected := len(rounds) * (1 + len(ways)) * p.Bench.railsPerRank() * p.turns()
-	for _, round := range rounds {
+	for i, round := range rounds {
 		// Latency comes first. It runs in host memory, so a dead link ends the launch before it can look like a
 		// GPUDirect fault.
-		ps := p.Bench.OnEveryRail(round)
+		ps := p.tester().onEveryRail(round)
 		cases, err := p.cases(ps, Both, latencyBytes)
 		if err != nil {
 			return all, err
@@ -57,6 +56,7 @@ func (p *PairRounds) Measure(ctx context.Context) (all []record.Result, err erro
 			cases = append(cases, bandwidth...)
 		}
 		sortByPort(cases)
+		expected := len(all) + (len(rounds)-i)*len(cases)
 		for _, c := range cases {
 			if time.Now().After(p.Deadline) {
 				return all, ErrBudget
@@ -71,7 +71,7 @@ func (p *PairRounds) Measure(ctx context.Context) (all []record.Result, err erro
 	return all, nil
 }
 
-// measurePairs tests pairs in one direction. It returns one result for each port of a rank that they use, and one
+// measurePairs tests pairs in one direction. It returns one result for each of their cases, and one
 // more for those that cannot use GPU memory.
 func (p *PairRounds) measurePairs(ctx context.Context, ps []record.Pair, d Direction, expected int) ([]record.Result, error) {
 	return p.measureWith(ctx, p.measureCase, ps, d, expected)
@@ -114,56 +114,20 @@ func (p *PairRounds) measureWith(
 
 // cases returns the tests of some pairs. It leaves out rails on a substitute port: they would take half of the
 // bandwidth of a healthy port, which then seems slow.
-func (p *PairRounds) cases(ps []record.Pair, d Direction, bytes int64) (all []Case, err error) {
+func (p *PairRounds) cases(ps []record.Pair, d Direction, bytes int64) ([]Case, error) {
 	if p.tester().streams() {
 		ps = p.Bench.onOwnPorts(ps)
 	}
-	byTurn := make([][]record.Pair, p.turns())
-	for _, pair := range ps {
-		turn := 0
-		if len(byTurn) > 1 {
-			turn = max(p.Bench.turnOnPort(pair.A, pair.Rail), p.Bench.turnOnPort(pair.B, pair.Rail))
-		}
-		byTurn[turn] = append(byTurn[turn], pair)
-	}
-	for turn, ps := range byTurn {
-		if len(ps) == 0 {
-			continue
-		}
-		cases, err := p.tester().cases(ps, d, bytes)
-		if err != nil {
-			return nil, err
-		}
-		for _, c := range cases {
-			c.turn = turn
-			all = append(all, c)
-		}
-	}
-	return all, nil
-}
-
-// turns returns in how many turns the rails are measured. Rails that share a port take turns if the limit is for the whole port.
-// Otherwise a slow port would reach the limit of two rails as soon as one of them is measured alone.
-func (p *PairRounds) turns() int {
-	memory := record.MemoryHost
-	if p.tester().inGPU {
-		memory = "cuda"
-	}
-	if p.turnCount > 0 || p.Limits == nil || !p.tester().streams() || !p.Limits(record.LinkVerbs, memory).OfPort {
-		return max(1, p.turnCount)
-	}
-	rails := p.Bench.commonRanks() * p.Bench.railsPerRank()
-	for node := range p.Bench.Nodes {
-		for rail := range rails {
-			p.turnCount = max(p.turnCount, 1+p.Bench.turnOnPort(node, rail))
-		}
-	}
-	return p.turnCount
+	return p.tester().cases(ps, d, bytes)
 }
 
 // record measures a case and records its results.
 func (p *PairRounds) record(ctx context.Context, measure measureFunc, c Case, expected int) ([]record.Result, error) {
+	began := time.Now()
 	results, err := measure(ctx, c)
+	if p.FreeTurns && c.turn > 0 {
+		p.Deadline = p.Deadline.Add(time.Since(began))
+	}
 	for i := 0; i < len(results) && err == nil; i++ {
 		err = p.Record(results[i], expected)
 	}

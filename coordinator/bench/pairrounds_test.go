@@ -106,8 +106,7 @@ func TestStreamsOnDualPorts(t *testing.T) {
 		req := &Request{Dtype: reduce.Float, Checks: 1}
 		s := &Bench{Nodes: []launch.Node{{Host: "a", Ranks: 2}, {Host: "b", Ranks: 2}}, session: nodes, req: req,
 			verbs: &record.Verbs{}, bundles: bundles{width: 2}}
-		rank := launch.Rail{Members: []launch.Rail{{Name: "first"}, {Name: "second"}}}
-		s.opened = slices.Repeat([]launch.OpenReply{{RDMA: launch.RDMA{Rails: []launch.Rail{rank, rank}}}}, 2)
+		s.opened = slices.Repeat([]launch.OpenReply{{RDMA: twoRanks(2)}}, 2)
 		p := &PairRounds{Bench: s, Request: req, Bytes: 1 << 20, Deadline: time.Now().Add(time.Minute),
 			Record: func(record.Result, int) error { return nil }}
 		all, err := p.Measure(t.Context())

@@ -10,6 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/pairs"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -19,6 +20,7 @@ import (
 type PairTester struct {
 	// Warnings explain why GPU memory is not used on nodes that have it.
 	Warnings []string
+	gaps     record.Gaps // the same, for the results
 
 	bench       *Bench
 	req         *Request
@@ -26,6 +28,7 @@ type PairTester struct {
 	inGPU       bool                // streams use GPU memory
 	noGPUDirect map[pairPort]string // why a port's pairs fail in GPU memory
 	ends        streamEnds
+	minQPs      int           // see MatchLimits
 	ranks       int           // that all nodes have; see local
 	slowest     float64       // seconds of the slowest pair that addPair has added to its result
 	overlap     time.Duration // the least time for a collective of several pairs
@@ -51,6 +54,18 @@ func NewPairTester(ctx context.Context, s *Bench, req *Request, bytes int64) (*P
 }
 
 func (t *PairTester) streams() bool { return t.bench.verbs != nil && !t.req.OnNCCL() }
+
+// MatchLimits gives the streams as many queue pairs as the source of their limits used, unless the user has chosen a number.
+func (t *PairTester) MatchLimits(limits func(link, memory string) pairs.Limits) {
+	if !t.streams() || chosenQPs(t.bench.opened) > 0 {
+		return
+	}
+	memory := record.MemoryHost
+	if t.inGPU {
+		memory = "cuda"
+	}
+	t.minQPs = limits(record.LinkVerbs, memory).QueuePairs
+}
 
 // String describes the kind of test.
 func (t *PairTester) String() string {
@@ -114,20 +129,33 @@ func (t *PairTester) probeGPUDirect(ctx context.Context) error {
 	case none && forced:
 		return errors.New("--memory gpu: no port can use GPU memory; " + reason(0))
 	case rail >= 0:
-		t.Warnings = []string{record.FarPortsNote + fmt.Sprintf("RDMA on rail %d of any node "+
+		t.Warnings = []string{fmt.Sprintf("pairs use host memory, because jobs cannot use GPUDirect RDMA on rail %d of any node "+
 			"(--memory gpu measures it anyway); %s", rail, reason(rail))}
+		t.gaps = record.Gaps{record.GapFarPorts: reason(rail)}
 	case none:
-		t.Warnings = []string{record.NoGPUDirectNote + reason(0)}
+		t.Warnings = []string{"pairs use host memory, because no port can use GPU memory; " + reason(0)}
+		t.gaps = record.Gaps{record.GapGPUDirect: reason(0)}
 	default:
 		t.inGPU = true
 	}
 	return nil
 }
 
+// onEveryRail returns the pairs of a round on every rail. Streams may be in host memory although the ranks have GPUs.
+func (t *PairTester) onEveryRail(round [][2]int) []record.Pair {
+	if t.streams() {
+		return onRails(round, t.bench.pairRails(t.inGPU))
+	}
+	return t.bench.OnEveryRail(round)
+}
+
+// Turns returns in how many turns the rails of a round are measured, because they share ports.
+func (t *PairTester) Turns(round [][2]int) int { return len(t.bench.inTurns(t.onEveryRail(round))) }
+
 // RoundCases returns the bandwidth tests of a round on every rail.
 func (t *PairTester) RoundCases(round [][2]int, ways ...Direction) (cases []Case, err error) {
 	for _, d := range ways {
-		more, err := t.cases(t.bench.OnEveryRail(round), d, t.bytes)
+		more, err := t.cases(t.onEveryRail(round), d, t.bytes)
 		if err != nil {
 			return nil, err
 		}
@@ -142,7 +170,7 @@ func sortByPort(cases []Case) {
 	slices.SortStableFunc(cases, func(a, b Case) int { return cmp.Or(a.port-b.port, a.turn-b.turn) })
 }
 
-// cases returns one case for each port of a rank that the pairs use.
+// cases is Bench.PairCases for the tester's engine.
 func (t *PairTester) cases(pairs []record.Pair, d Direction, bytes int64) ([]Case, error) {
 	cases, err := t.bench.PairCases(t.req, pairs, d, bytes)
 	for i := range cases {

@@ -130,18 +130,6 @@ func (b *Bench) minTimes(ctx context.Context, c Case, times int) ([]float64, err
 	return least, nil
 }
 
-// distinctRails returns one rail per port, since several ranks can share a port.
-func (b *Bench) distinctRails() (rails []int) {
-	seen := map[string]bool{}
-	for rail := range b.commonRanks() * b.railsPerRank() {
-		if port := b.portName(0, rail); !seen[port] {
-			seen[port] = true
-			rails = append(rails, rail)
-		}
-	}
-	return rails
-}
-
 // portName returns the name of the RDMA port or interface of a node's rail.
 func (b *Bench) portName(node, rail int) string {
 	if b.verbs != nil {

@@ -147,13 +147,3 @@ func (b *Bench) onOwnPorts(pairs []record.Pair) []record.Pair {
 		return down[pairPort{p.A, p.Rail}] || down[pairPort{p.B, p.Rail}]
 	})
 }
-
-// turnOnPort returns how many earlier rails of a node have the same port as this one. Substitutes are not measured, and do not count.
-func (b *Bench) turnOnPort(node, rail int) (turn int) {
-	for earlier := range rail {
-		if r := b.railOf(node, earlier); r.Name == b.railOf(node, rail).Name && r.Replaces == "" {
-			turn++
-		}
-	}
-	return turn
-}

@@ -24,6 +24,8 @@ type Request struct {
 	SkipLimits         bool    // skip measuring the hardware limits, which saturates memory for a moment
 	SkipDuplicateScope bool    // skip scope global if it has the same ranks as cross
 	Sizes              []int64 // bytes, ascending
+	MayLowerSizes      bool    // Sizes are a range, which ends earlier on GPUs with too little memory
+	LoweredFrom        int64   // the largest size of that range, if it does
 	Dtype              reduce.Dtype
 	Redop              reduce.Op
 	Root               int
@@ -40,6 +42,7 @@ type Request struct {
 	Checks             int // validation rounds per size; 0: none
 	Mode               string
 	WaitEach           bool              // wait for the GPU after each collective of an iteration; see AdoptRelease
+	TreeOfRanks        bool              // on one NIC, use the tree before record.ScheduleVersion 2
 	ReleasedSchedules  bool              // use the schedules before record.ScheduleVersion 1; see AdoptRelease
 	GraphLaunches      int               // -G: replays of a CUDA graph of the iterations; 0: no graph
 	Unalign            int               // -u: offset of the buffers, in elements

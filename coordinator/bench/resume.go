@@ -69,9 +69,13 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 // GPU after every collective, its -z 0 goes on as -z 2.
 func (r *Request) AdoptRelease(kept []record.Result) {
 	r.AdoptLayout(kept)
-	r.ReleasedSchedules = slices.ContainsFunc(kept, func(k record.Result) bool {
-		return k.Engine == record.NativeEngine && k.Schedules < record.ScheduleVersion
-	})
+	version := record.ScheduleVersion
+	for i := range kept {
+		if kept[i].Engine == record.NativeEngine {
+			version = min(version, kept[i].Schedules)
+		}
+	}
+	r.ReleasedSchedules, r.TreeOfRanks = version < 1, version < 2
 	if !slices.ContainsFunc(kept, func(k record.Result) bool { return k.GPUWait == record.WaitPerCollective }) {
 		return
 	}
@@ -79,6 +83,17 @@ func (r *Request) AdoptRelease(kept []record.Result) {
 	if r.Mode == record.Pipelined {
 		r.Mode = record.Blocking
 	}
+}
+
+// scheduleVersion returns the version of the schedules that the request runs.
+func (r *Request) scheduleVersion() int {
+	switch {
+	case r.ReleasedSchedules:
+		return 0
+	case r.TreeOfRanks:
+		return 1
+	}
+	return record.ScheduleVersion
 }
 
 // withDefaults returns a native record's settings, with the default for each

@@ -23,8 +23,11 @@ type grouping struct {
 func (r *Request) groupingOf(scope string, nodes []launch.Node) (grouping, error) {
 	groups, err := launch.Groups(scope, nodes)
 	whole := grouping{scope: scope, groups: groups}
-	if err != nil || scope != record.GlobalScope {
-		return whole, err
+	if err != nil {
+		return whole, fmt.Errorf("%w; use --scope global, or --ranks with the smallest number", err)
+	}
+	if scope != record.GlobalScope {
+		return whole, nil
 	}
 	if groups = r.Split.Groups(launch.Ranks(nodes)); len(groups) < 2 {
 		return whole, nil

@@ -98,6 +98,7 @@ func (t *PairTester) openEnds(ctx context.Context, c Case, inGPU bool) error {
 	peers := make([]launch.StreamHellos, len(s.Nodes))
 	for i, n := range s.Nodes {
 		bodies[i] = launch.StreamOpenBody{Peers: slices.Repeat([]int{-1}, n.Ranks), Port: max(c.port-1, 0), Bytes: int(t.bytes), GPU: inGPU}
+		bodies[i].MinQPs = t.minQPs
 		peers[i].Ends = make([]launch.StreamHello, n.Ranks)
 	}
 	for i, p := range c.pairs {
@@ -292,6 +293,7 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record
 	res.Dtype, res.Bytes, res.Count, res.Asked, res.InPlace = "uint8", c.bytes, c.bytes, 0, false
 	res.Link, res.Verbs, res.Effective = record.LinkVerbs, s.verbsOf(c), mergeEffective(nil, s.defaults.effective)
 	res.Notes = slices.Concat(s.notes, t.Warnings, s.quota.plain)
+	res.Gaps = s.gaps.With(t.gaps)
 	res.Limit = t.lineRate(c.pairs)
 	if !inGPU {
 		res.Memory = record.MemoryHost

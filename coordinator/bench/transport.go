@@ -45,7 +45,8 @@ func (b *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 	if why != "" {
 		b.avoidStagedPairs()
 		if here {
-			b.notes = append(b.notes, record.TCPFallbackNote+why)
+			b.notes = append(b.notes, "between nodes over TCP, not RDMA: "+why)
+			b.gaps = b.gaps.With(record.Gaps{record.GapRDMA: why})
 		}
 		facts = append(facts, "link between nodes: tcp ("+why+")")
 		for _, x := range ncclenv.All() {
@@ -79,6 +80,9 @@ func (b *Bench) useVerbs(nodes []launch.OpenReply) (facts []string) {
 				facts = append(facts, t)
 			}
 		}
+		if n.RDMA.OnePort != "" {
+			b.gaps = b.gaps.With(record.Gaps{record.GapPorts: textfmt.Clean(n.RDMA.OnePort, 200)})
+		}
 		for _, t := range n.RDMA.Notes {
 			t = textfmt.Clean(t, 200)
 			if !slices.Contains(b.notes, t) && len(b.notes) < 32 {
@@ -89,6 +93,7 @@ func (b *Bench) useVerbs(nodes []launch.OpenReply) (facts []string) {
 	facts = append(facts, b.deviceLines("idle data ports on", nodes, describeIdlePorts)...)
 	if b.bundles.note != "" {
 		b.notes = append(b.notes, b.bundles.note)
+		b.gaps = b.gaps.With(record.Gaps{record.GapPorts: b.bundles.note})
 	}
 	b.railsIsolated = isolatedRails(nodes)
 	if b.railsIsolated != nil {

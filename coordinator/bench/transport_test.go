@@ -74,6 +74,11 @@ func TestChooseTransport(t *testing.T) {
 			c.note == "" && notes != "" {
 			t.Errorf("%s: verbs %t, facts %q, notes %q", c.name, s.verbs != nil, facts, notes)
 		}
+		res := record.Result{Link: record.LinkTCP}
+		s.describePath(Case{}, &res)
+		if _, fellBack := res.Gaps[record.GapRDMA]; fellBack != (!c.verbs && c.note != "") {
+			t.Errorf("%s: gaps %v", c.name, res.Gaps)
+		}
 	}
 	s := newTestBench(1, 1)
 	s.req.Settings["NCCL_IB_TC"] = "106"

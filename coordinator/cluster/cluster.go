@@ -10,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"github.com/hashicorp/memberlist"
 )
 
 // JoinOptions configures how a coordinator joins a cluster.
@@ -24,6 +26,8 @@ type JoinOptions struct {
 	Log     *slog.Logger
 	Timeout time.Duration                          // how long to wait for a seed; default 10 s
 	Waiting func(why error, timeout time.Duration) // optional; called once if no seed answers at first
+
+	adjust func(*memberlist.Config) // for tests
 }
 
 // A Cluster is a coordinator's view of the cluster.
@@ -33,7 +37,7 @@ type Cluster struct {
 	selection Selection
 }
 
-// Join joins a cluster as a member without ranks. It returns once a seed has answered.
+// Join joins a cluster as a member without ranks. It returns once a seed has answered, and stays joined until Close.
 func Join(ctx context.Context, o JoinOptions) (*Cluster, error) {
 	self, err := NewSelf(RoleRun, o.Version, o.Seeds, o.Bind, o.Want)
 	if err != nil {
@@ -44,7 +48,8 @@ func Join(ctx context.Context, o JoinOptions) (*Cluster, error) {
 		return nil, err
 	}
 	self.Fingerprint = id.Fingerprint
-	g, err := StartGossip(GossipOptions{Secret: o.Secret, Seeds: o.Seeds, Bind: o.Bind, Ports: o.Ports, Self: self.Member, Log: o.Log})
+	g, err := StartGossip(GossipOptions{Secret: o.Secret, Seeds: o.Seeds, Bind: o.Bind, Ports: o.Ports, Self: self.Member, Log: o.Log,
+		adjust: o.adjust})
 	if err != nil {
 		return nil, err
 	}
@@ -52,11 +57,12 @@ func Join(ctx context.Context, o JoinOptions) (*Cluster, error) {
 	wait := cmp.Or(o.Timeout, 10*time.Second)
 	deadline := time.Now().Add(wait)
 	for reported := false; ; reported = true {
-		err = g.Join()
+		err = g.Join(ctx)
 		if err == nil {
+			go g.KeepJoined(g.running)
 			return c, nil
 		}
-		if errors.Is(err, ErrSecret) || errors.Is(err, errNoHost) || time.Now().After(deadline) {
+		if ctx.Err() != nil || errors.Is(err, ErrSecret) || errors.Is(err, errNoHost) || time.Now().After(deadline) {
 			return nil, errors.Join(err, c.Close())
 		}
 		if !reported && o.Waiting != nil {
@@ -158,7 +164,7 @@ func (c *Cluster) WaitWorkers(ctx context.Context, n int, progress func(have int
 			case <-time.After(wait):
 			}
 			began := time.Now()
-			c.gossip.PullMembers()
+			c.gossip.PullMembers(ctx)
 			wait = min(5*time.Second, max(500*time.Millisecond, 2*time.Since(began))) // a large cluster's state takes long to transfer
 		}
 	}()

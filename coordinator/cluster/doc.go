@@ -10,4 +10,6 @@
 //   - A coordinator requests the full member list instead of waiting for gossip. Workers need not know the coordinator: its
 //     certificate proves that it has the secret.
 //   - A seed serves 128 joins at a time. A worker that it drops announces itself with one packet, and joins later.
+//
+// Healing (heal.go) costs a seed the same number of joins at any size, because the workers that share it take turns.
 package cluster

@@ -6,17 +6,15 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"log"
 	"log/slog"
-	mathrand "math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -49,10 +47,10 @@ type Gossip struct {
 	self          Member
 	seeds         []string
 	log           *slog.Logger
-	meta          metaDelegate
-	unknownCaller chan struct{} // signaled when a member calls before gossip has announced it
-	stopped       chan struct{}
-	stop          func() // closes stopped
+	meta          atomic.Pointer[[]byte] // of self, encoded
+	unknownCaller chan struct{}          // signaled when a member calls before gossip has announced it
+	running       context.Context        // ends when this member leaves
+	stop          context.CancelFunc
 
 	mu          sync.Mutex
 	secret      Secret
@@ -62,6 +60,9 @@ type Gossip struct {
 	members     map[string]*memberEntry
 	gone        int           // members that are dead or have left
 	changed     chan struct{} // closed at the next change
+	roster      roster
+	seedAddrs   map[netip.AddrPort]bool // as last resolved
+	lastUnrest  time.Time               // when a worker was last lost or found again
 }
 
 // A memberEntry is a member and the time of its last state change.
@@ -75,9 +76,9 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 	var id [16]byte
 	rand.Read(id[:])
 	o.Self.ID, o.Self.State = hex.EncodeToString(id[:]), StateAlive
-	g := &Gossip{secret: o.Secret, self: o.Self, log: o.Log, members: map[string]*memberEntry{},
-		changed: make(chan struct{}), unknownCaller: make(chan struct{}, 1), stopped: make(chan struct{}), keyring: &memberlist.Keyring{}}
-	g.stop = sync.OnceFunc(func() { close(g.stopped) })
+	g := &Gossip{secret: o.Secret, self: o.Self, log: o.Log, members: map[string]*memberEntry{}, roster: roster{},
+		changed: make(chan struct{}), unknownCaller: make(chan struct{}, 1), keyring: &memberlist.Keyring{}}
+	g.running, g.stop = context.WithCancel(context.Background())
 	for _, s := range o.Seeds {
 		seed, err := parseSeed(s)
 		if err != nil {
@@ -85,7 +86,8 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 		}
 		g.seeds = append(g.seeds, seed)
 	}
-	text, err := o.Self.encode()
+	g.self.started, g.self.seedTags = time.Now().UnixMilli(), tagsOf(g.seeds)
+	text, err := g.self.encode()
 	if err != nil {
 		return nil, err
 	}
@@ -108,8 +110,8 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 	cfg.BindAddr, cfg.BindPort = bind.String(), int(o.Bind.Port())
 	cfg.AdvertiseAddr, cfg.AdvertisePort = at.String(), int(o.Bind.Port())
 	cfg.Keyring = g.keyring
-	g.meta.text.Store(&text)
-	cfg.Delegate, cfg.Events = &g.meta, g
+	g.meta.Store(&text)
+	cfg.Delegate, cfg.Events, cfg.Merge = g, g, g
 	cfg.Logger = log.New(&logFilter{log: o.Log, name: g.host, last: map[string]time.Time{}}, "", 0)
 	if o.adjust != nil {
 		o.adjust(cfg)
@@ -147,9 +149,10 @@ func (g *Gossip) Addr() string {
 
 // Leave announces the departure and closes the ports. Members that miss the announcement find out by probing.
 func (g *Gossip) Leave() error {
+	g.stop()
 	// To the others, memberlist's Leave looks like a death, so announce it in the metadata first.
 	if text, err := g.self.leaving().encode(); err == nil && g.list.NumMembers() > 1 {
-		g.meta.text.Store(&text)
+		g.meta.Store(&text)
 		_ = g.list.UpdateNode(leaveTimeout)
 		_ = g.list.Leave(leaveTimeout)
 	}
@@ -164,135 +167,6 @@ func (g *Gossip) shutdown() error {
 
 // leaveTimeout limits each of Leave's two broadcasts.
 const leaveTimeout = time.Second
-
-// Join contacts the seeds. It succeeds if one of them answers.
-func (g *Gossip) Join() error {
-	if len(g.seeds) == 0 {
-		return nil
-	}
-	n, err := g.list.Join(g.seeds)
-	if n > 0 {
-		return nil
-	}
-	return fmt.Errorf("joining %s: %w", strings.Join(g.seeds, ", "), explainJoinError(err))
-}
-
-// errAnnounced means that a busy seed dropped the join, but now knows this member.
-var errAnnounced = errors.New("the seed is too busy to send the member list")
-
-// joinOrAnnounce joins. If the seed is too busy for a state exchange, it only announces this member with a ping,
-// which carries pending broadcasts. That is all that a coordinator waits for.
-func (g *Gossip) joinOrAnnounce() error {
-	err := g.Join()
-	if !errors.Is(err, errDropped) {
-		return err
-	}
-	_ = g.list.UpdateNode(time.Millisecond) // queues the broadcast again; it always times out
-	for _, seed := range g.seeds {
-		if at, bad := net.ResolveUDPAddr("udp", seed); bad == nil {
-			if _, silent := g.list.Ping("", at); silent == nil {
-				return errAnnounced
-			}
-		}
-	}
-	return err
-}
-
-// KeepJoined joins the seeds until ctx ends:
-//   - at first, until a seed answers;
-//   - whenever this member is alone, since the seeds may have restarted;
-//   - occasionally after other members died, since the network may have been partitioned.
-func (g *Gossip) KeepJoined(ctx context.Context) {
-	if len(g.seeds) == 0 {
-		return
-	}
-	reported, last := false, time.Time{}
-	var err error
-	for wait := minJoinDelay; ; wait = nextJoinDelay(wait, err) {
-		members := g.list.NumMembers()
-		alone, due := members <= 1, time.Since(last) > healInterval && g.hasRecentDeath()
-		if alone || due {
-			last = time.Now()
-		}
-		owed := errors.Is(err, errAnnounced) || errors.Is(err, errDropped) // still owed even if gossip has since brought a few members
-		if err = nil; alone || owed || due && shouldHeal(members) {
-			err = g.joinOrAnnounce()
-			lost := alone && err != nil && !errors.Is(err, errAnnounced)
-			if lost && !reported {
-				g.log.Warn("no member found yet, retrying", "error", err)
-			}
-			reported = lost
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(Jitter(wait)):
-		case <-g.unknownCaller: // do a deferred join now: an srun task exits only if it sees the caller leave
-		}
-	}
-}
-
-// Bounds of the exponential backoff between joins.
-const (
-	minJoinDelay = 500 * time.Millisecond
-	maxJoinDelay = 5 * time.Second
-)
-
-// nextJoinDelay returns the delay before the next join. An overloaded seed recovers quickly, so a dropped join does
-// not back off. Otherwise some of 2000 simultaneous members would still be waiting long after the rest had joined.
-func nextJoinDelay(wait time.Duration, err error) time.Duration {
-	switch {
-	case errors.Is(err, errAnnounced): // members that are still unknown go first
-		return maxJoinDelay
-	case errors.Is(err, errDropped):
-		return minJoinDelay
-	}
-	return min(2*wait, maxJoinDelay)
-}
-
-// Jitter returns a random duration between 0.5 and 1.5 times d, to spread out processes that start together.
-func Jitter(d time.Duration) time.Duration { return d/2 + mathrand.N(d) }
-
-// PullMembers exchanges the full member list with a seed. With 500 members that start together, gossip alone takes
-// over a minute. If the seed knows no new members, it asks a random member, since some may have joined elsewhere.
-// Failures are left for the next call.
-func (g *Gossip) PullMembers() {
-	had := g.list.NumMembers()
-	if len(g.seeds) > 0 {
-		_, _ = g.list.Join([]string{g.seeds[mathrand.N(len(g.seeds))]})
-	}
-	if g.list.NumMembers() > had {
-		return
-	}
-	others := slices.DeleteFunc(g.list.Members(), func(n *memberlist.Node) bool { return n.Name == g.self.ID })
-	if len(others) > 0 {
-		_, _ = g.list.Join([]string{others[mathrand.N(len(others))].Address()})
-	}
-}
-
-const (
-	healInterval = 30 * time.Second // between attempts to heal a partition
-	healPeriod   = 10 * time.Minute // how long after a death to keep trying
-)
-
-// shouldHeal picks at random whether this member tries to heal a partition. A few members suffice, and thousands of
-// state exchanges after every death would saturate the seed.
-func shouldHeal(members int) bool {
-	const few = 8
-	return mathrand.N(members) < few
-}
-
-// hasRecentDeath reports whether a member died within healPeriod.
-func (g *Gossip) hasRecentDeath() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, m := range g.members {
-		if m.State == StateDead && time.Since(m.since) < healPeriod {
-			return true
-		}
-	}
-	return false
-}
 
 // Members returns all known members, including this one, in node order.
 func (g *Gossip) Members() []Member {
@@ -413,6 +287,14 @@ func (g *Gossip) updateMember(n *memberlist.Node, state string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	old := g.members[n.Name]
+	if old != nil && old.State == StateLeft {
+		return // stale news from a member that missed the departure
+	}
+	wasDead := old != nil && old.State == StateDead
+	if m.Role == RoleWorker && (wasDead || m.State == StateDead) {
+		g.lastUnrest = time.Now()
+	}
+	g.roster.noteMember(m)
 	news = n.Name != g.self.ID && (old == nil || old.State != m.State)
 	if old != nil && old.State != StateAlive {
 		g.gone--
@@ -424,7 +306,7 @@ func (g *Gossip) updateMember(n *memberlist.Node, state string) {
 	if g.gone > maxGone {
 		oldest := ""
 		for name, s := range g.members {
-			if s.State != StateAlive && (oldest == "" || s.since.Before(g.members[oldest].since)) {
+			if s.State != StateAlive && name != g.self.ID && (oldest == "" || s.since.Before(g.members[oldest].since)) {
 				oldest = name
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -131,7 +132,7 @@ func TestLeaveAndDie(t *testing.T) {
 	one, two := newTestIdentity(t), newTestIdentity(t)
 	b, c := gossipAs(t, one, secret, RoleWorker, "b", a.Addr()), gossipAs(t, two, secret, RoleWorker, "c", a.Addr())
 	for _, g := range []*Gossip{b, c} {
-		if err := g.Join(); err != nil {
+		if err := g.Join(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -143,7 +144,7 @@ func TestLeaveAndDie(t *testing.T) {
 			return slices.ContainsFunc(ms, func(m Member) bool { return m.Host == host && m.State == want })
 		}
 	}
-	if a.hasRecentDeath() {
+	if len((&Cluster{gossip: a}).LostHosts()) > 0 {
 		t.Error("nobody died yet")
 	}
 	known := func(g *Gossip) bool {
@@ -169,7 +170,7 @@ func TestLeaveAndDie(t *testing.T) {
 		a.NotifyLeave(c.list.LocalNode())
 	}
 	a.wait(t, "c died", 20*time.Second, state("c", StateDead))
-	if !a.hasRecentDeath() {
+	if !slices.Equal((&Cluster{gossip: a}).LostHosts(), []string{"c"}) {
 		t.Error("a death is not noticed")
 	}
 	if !known(c) {
@@ -238,7 +239,7 @@ func TestWaitWorkers(t *testing.T) {
 	ms, err := c.WaitWorkers(t.Context(), 2, func(n int) {
 		have = append(have, n)
 		if next := []*Gossip{w, v}[n:]; len(next) > 0 { // each report lets one more join
-			if err := next[0].Join(); err != nil {
+			if err := next[0].Join(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -251,7 +252,7 @@ func TestWaitWorkers(t *testing.T) {
 	if got := c.Probe(t.Context(), ms[:1]); got[0].State != StateDead || len(c.Workers()) != 1 {
 		t.Errorf("%s, %d workers left", got[0].State, len(c.Workers()))
 	}
-	c.gossip.updateMember(&memberlist.Node{Name: ms[0].ID, Meta: *v.meta.text.Load()}, StateAlive)
+	c.gossip.updateMember(&memberlist.Node{Name: ms[0].ID, Meta: *v.meta.Load()}, StateAlive)
 	// A wait that times out names an unusable member.
 	c.gossip.updateMember(&memberlist.Node{Name: "odd", Meta: []byte("{}")}, StateAlive)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -318,18 +319,23 @@ func TestLogFilter(t *testing.T) {
 	}
 }
 
-// After a death, all members of a small cluster contact the seed, but only a few of a large one.
+// The joins that a seed serves do not grow with the cluster, and a seed that only one worker names is tried in every round.
 func TestFewMembersHeal(t *testing.T) {
-	const rounds = 100
-	for _, members := range []int{2, 8, 2000} {
-		tries := 0
-		for range rounds * members {
-			if shouldHeal(members) {
-				tries++
+	for workers, want := range map[int]int{2: 24, 8: 48, 2000: 48} {
+		g := &Gossip{seeds: []string{"first", "rare"}, members: map[string]*memberEntry{}}
+		g.self = Member{Role: RoleWorker, State: StateAlive, seedTags: tagsOf(g.seeds)}
+		g.members["self"] = &memberEntry{Member: g.self}
+		for i := range workers - 1 {
+			g.members[fmt.Sprint(i)] = &memberEntry{Member: Member{Role: RoleWorker, State: StateAlive, seedTags: tagsOf(g.seeds[:1])}}
+		}
+		turns := map[string]int{}
+		for i := range workers { // evenly spread lots
+			for _, seed := range g.seedsOnDuty((float64(i) + 0.5) / float64(workers)) {
+				turns[seed]++
 			}
 		}
-		if want := rounds * min(members, 8); tries < want*3/4 || tries > want*5/4 {
-			t.Errorf("%d members tried %d times in %d rounds; want about %d", members, tries, rounds, want)
+		if perMinute := turns["first"] * int(time.Minute/healInterval); perMinute != want || turns["rare"] != workers {
+			t.Errorf("%d workers: %d joins per minute, want %d; %d lots chose the rare seed", workers, perMinute, want, turns["rare"])
 		}
 	}
 }
@@ -379,7 +385,7 @@ func TestBusySeedLearnsOfDroppedMember(t *testing.T) {
 	// Although no longer alone, it still joins, and so learns of a member that arrived in between.
 	third := gossipWith(t, disableGossip, newTestIdentity(t), secret, RoleRun, "run", seed.Addr())
 	defer third.list.Shutdown()
-	if err := third.Join(); err != nil {
+	if err := third.Join(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	seed.wait(t, "the third", 30*time.Second, func(ms []Member) bool { return len(ms) == 3 })
@@ -421,7 +427,7 @@ func TestAnnouncementNeedsTheSecret(t *testing.T) {
 	seed := gossipWith(t, disableGossip, newTestIdentity(t), newSecret(t), RoleWorker, "seed")
 	defer seed.list.Shutdown()
 	g, _ := droppedBy(t, seed, newSecret(t))
-	if err := g.joinOrAnnounce(); !errors.Is(err, errDropped) || len(seed.Members()) != 1 {
+	if err := g.joinOrAnnounce(t.Context()); !errors.Is(err, errDropped) || len(seed.Members()) != 1 {
 		t.Errorf("with another secret: %v; the seed knows %v", err, seed.Members())
 	}
 }

@@ -44,6 +44,8 @@ type Member struct {
 	Blocked     bool   `json:"-"` // a firewall blocks API, so requests fail at once; set only in what Probe returns
 
 	gossipAddr netip.AddrPort
+	started    int64 // Unix time in ms; 0 for older releases
+	seedTags   []seedTag
 }
 
 // IsUsableWorker reports whether gossip lists m as able to run ranks.
@@ -78,6 +80,8 @@ type meta struct {
 	Why         string         `json:"w,omitempty"`
 	Others      []DataAddr     `json:"o,omitempty"`
 	Left        bool           `json:"l,omitempty"`
+	Started     int64          `json:"s,omitempty"`
+	Seeds       []seedTag      `json:"j,omitempty"`
 }
 
 const metaFormat = 1
@@ -89,7 +93,7 @@ func (m Member) encode() ([]byte, error) {
 		Fingerprint: m.Fingerprint.String(), Ranks: m.Ranks,
 		Version: textfmt.Clean(m.Version, MaxVersion), Protocol: m.Protocol, Machine: m.Machine, Data: m.Data,
 		Why: textfmt.Clean(m.Why, MaxWhy), Others: m.Others,
-		Left: m.State == StateLeft,
+		Left: m.State == StateLeft, Started: m.started, Seeds: m.seedTags,
 	}
 	for {
 		b, err := json.Marshal(t)
@@ -131,7 +135,7 @@ func decodeMember(id string, raw []byte) Member {
 		return m
 	}
 	m.Host, m.Role, m.API, m.Ranks = textfmt.Clean(t.Host, MaxHost), textfmt.Clean(t.Role, 16), t.API, t.Ranks
-	m.Protocol = t.Protocol
+	m.Protocol, m.started, m.seedTags = t.Protocol, t.Started, t.Seeds
 	m.Version = textfmt.Clean(t.Version, MaxVersion)
 	m.Machine = textfmt.Clean(t.Machine, 16)
 	m.Why = textfmt.Clean(t.Why, MaxWhy)

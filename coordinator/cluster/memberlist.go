@@ -8,12 +8,10 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -40,8 +38,6 @@ func memberlistConfig(local, brief bool) *memberlist.Config {
 	if brief { // a user waits while a command announces its departure
 		c.GossipInterval = 50 * time.Millisecond
 	}
-	// With a name server, memberlist would ask it before the system's resolver, and so override /etc/hosts.
-	c.DNSConfigPath = os.DevNull
 	c.EnableCompression = false
 	c.HandoffQueueDepth = 4096 // thousands announce themselves at once
 	// In a cluster of two or three, nobody can confirm a suspicion. Do not wait the default six times as long for
@@ -102,20 +98,16 @@ func parseSeed(s string) (string, error) {
 	return net.JoinHostPort(s, strconv.Itoa(GossipPort)), nil
 }
 
-// metaDelegate supplies our metadata to memberlist. No other data is gossiped.
-type metaDelegate struct{ text atomic.Pointer[[]byte] }
-
-func (d *metaDelegate) NodeMeta(int) []byte             { return *d.text.Load() }
-func (*metaDelegate) NotifyMsg([]byte)                  {}
-func (*metaDelegate) GetBroadcasts(_, _ int) [][]byte   { return nil }
-func (*metaDelegate) LocalState(bool) []byte            { return nil }
-func (*metaDelegate) MergeRemoteState(_ []byte, _ bool) {}
+// NodeMeta, NotifyMsg and GetBroadcasts implement memberlist.Delegate. Only the metadata is broadcast.
+func (g *Gossip) NodeMeta(int) []byte           { return *g.meta.Load() }
+func (*Gossip) NotifyMsg([]byte)                {}
+func (*Gossip) GetBroadcasts(_, _ int) [][]byte { return nil }
 
 // A logFilter forwards memberlist's warnings and errors, with host names in place of member IDs.
 //   - Messages with the same first words are forwarded once per minute; they repeat every second while their cause
 //     lasts.
 //   - Those that need no action, such as a refuted suspicion or a dropped packet, are logged at debug level.
-//   - Sends after Leave are dropped, and so are unresolved names, which Join reports itself.
+//   - Sends after Leave are dropped.
 type logFilter struct {
 	log  *slog.Logger
 	name func(id string) string // returns a member's host name, or ""
@@ -133,7 +125,7 @@ var memberID = regexp.MustCompile(`\b[0-9a-f]{32}\b`)
 func (w *logFilter) Write(line []byte) (int, error) {
 	for _, level := range []string{"[WARN] memberlist: ", "[ERR] memberlist: "} {
 		_, msg, ok := strings.Cut(string(line), level)
-		if !ok || strings.Contains(msg, net.ErrClosed.Error()) || strings.Contains(msg, "failed to resolve") || !w.isFirstInMinute(msg) {
+		if !ok || strings.Contains(msg, net.ErrClosed.Error()) || !w.isFirstInMinute(msg) {
 			continue
 		}
 		at := slog.LevelWarn

@@ -48,7 +48,7 @@ func (g *Gossip) followSecret(path string, interval time.Duration) {
 	defer tick.Stop()
 	for failing := false; ; {
 		select {
-		case <-g.stopped:
+		case <-g.running.Done():
 			return
 		case <-tick.C:
 		}

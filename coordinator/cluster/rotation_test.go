@@ -56,22 +56,22 @@ func TestRotation(t *testing.T) {
 	}
 	oldMember, oldID := start(old, worker.Addr())
 	nextMember, nextID := start(next, worker.Addr())
-	if err := oldMember.Join(); err != nil || !accepts(oldID) || accepts(nextID) || !errors.Is(nextMember.Join(), ErrSecret) {
+	if err := oldMember.Join(t.Context()); err != nil || !accepts(oldID) || accepts(nextID) || !errors.Is(nextMember.Join(t.Context()), ErrSecret) {
 		t.Fatalf("before the rotation, only the old key must work: %v", err)
 	}
 
 	step("accept the new key", os.Rename(nextPath, path+newKeySuffix), func() bool { return accepts(nextID) })
-	if ahead, _ := start(Secret{bytes: next.bytes, accepted: [][]byte{old.bytes}}, worker.Addr()); ahead.Join() != nil {
+	if ahead, _ := start(Secret{bytes: next.bytes, accepted: [][]byte{old.bytes}}, worker.Addr()); ahead.Join(t.Context()) != nil {
 		t.Error("a member that is one step ahead cannot join")
 	}
 	step("send with it", errors.Join(os.Link(path, path+oldKeySuffix), os.Rename(path+newKeySuffix, path)),
 		func() bool { return next.verifyProof(worker.CallerIdentity().cert.Leaf) })
-	if err := nextMember.Join(); err != nil || !accepts(oldID) {
+	if err := nextMember.Join(t.Context()); err != nil || !accepts(oldID) {
 		t.Errorf("during the rotation, both keys must work: %v", err)
 	}
 	step("retire the old key", os.Remove(path+oldKeySuffix), func() bool { return !accepts(oldID) })
 	step("a running command follows", nil, func() bool { return accepts(command.Identity()) })
-	if _, listed := worker.Member(oldID.Fingerprint); !listed || !errors.Is(oldMember.Join(), ErrSecret) || !accepts(nextID) {
+	if _, listed := worker.Member(oldID.Fingerprint); !listed || !errors.Is(oldMember.Join(t.Context()), ErrSecret) || !accepts(nextID) {
 		t.Error("after the rotation, only the new key must work, although gossip still lists the old member")
 	}
 

@@ -48,7 +48,7 @@ func join(t *testing.T, n int) (wall time.Duration) {
 			g := gossipWith(t, d.into, newTestIdentity(t), secret, RoleWorker, "w", seed.Addr())
 			defer g.shutdown()
 			for wait := minJoinDelay; ctx.Err() == nil; time.Sleep(Jitter(wait)) {
-				err := g.joinOrAnnounce()
+				err := g.joinOrAnnounce(t.Context())
 				if d.heard.Load() > 0 {
 					return
 				}
@@ -58,7 +58,7 @@ func join(t *testing.T, n int) (wall time.Duration) {
 	}
 	c := &Cluster{gossip: gossipWith(t, blind, newTestIdentity(t), secret, RoleRun, "run", seed.Addr())}
 	defer c.gossip.list.Shutdown()
-	for c.gossip.Join() != nil && ctx.Err() == nil {
+	for c.gossip.Join(t.Context()) != nil && ctx.Err() == nil {
 		time.Sleep(Jitter(300 * time.Millisecond))
 	}
 	ws, err := c.WaitWorkers(ctx, n, nil)

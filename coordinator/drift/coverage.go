@@ -25,6 +25,9 @@ func (l *Log) countRound(node string, rail int, kind pairs.TestKind) {
 		n = &nodeRounds{byKind: map[pairs.TestKind]int{}, last: -1, byRail: map[int]int{}}
 		l.tested[node] = n
 	}
+	if kind != n.kind && kind.OneRankPerPort { // it may have fewer rails on the same ports
+		clear(n.byRail)
+	}
 	n.byRail[rail] = len(l.at) - 1
 	if round := len(l.at) - 1; round > n.last {
 		n.byKind[kind]++

@@ -6,6 +6,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // pathHistory remembers the best path that each node has used in each test. Tests on different paths are never compared, so
@@ -24,6 +25,7 @@ type nodeTest struct{ node, scope, op, engine string }
 type bestPath struct {
 	overRDMA, inGPU bool
 	gpuRun          string // the latest run in GPU memory
+	ports           int    // that the node had when it last had as many as the others; 0 if unknown
 }
 
 // add records the path of a result. It describes the fallback if all its nodes have used a better one, and otherwise returns "".
@@ -35,12 +37,18 @@ func (h *pathHistory) add(r *record.Result) (fallback string) {
 		test.op = ""
 	}
 	var before []bestPath
+	var lostPorts []string
 	for _, test.node = range r.Hosts {
 		best := h.best[test]
 		before = append(before, best)
 		best.overRDMA = best.overRDMA || path == conclusion.OverRDMA
 		if r.InGPU() {
 			best.inGPU, best.gpuRun = true, r.Run
+		}
+		if ports := r.PairPorts; ports != nil && !slices.Contains(ports.Fewer, test.node) {
+			best.ports = ports.Count
+		} else if ports != nil && best.ports >= ports.Count {
+			lostPorts = append(lostPorts, textfmt.SanitizeCell(test.node))
 		}
 		h.best[test] = best
 	}
@@ -51,12 +59,15 @@ func (h *pathHistory) add(r *record.Result) (fallback string) {
 		why, _ := conclusion.TCPFallback(r)
 		return withReason("the tests fell back from RDMA to TCP", why)
 	}
+	if len(lostPorts) > 0 { // each remaining port is as fast as before
+		return "the ranks of " + textfmt.Some(lostPorts) + " fell back to fewer ports"
+	}
 	if r.InGPU() || !all(func(b bestPath) bool { return b.inGPU }) {
 		h.inHostSince = time.Time{}
 		return ""
 	}
 	// A later command may have been given --memory host.
-	if why, failed := conclusion.NoteAfter(r, record.NoGPUDirectNote); failed || all(func(b bestPath) bool { return b.gpuRun == r.Run }) {
+	if why, failed := r.Gaps.Lookup(record.GapGPUDirect); failed || all(func(b bestPath) bool { return b.gpuRun == r.Run }) {
 		return withReason("the tests fell back from GPU memory to host memory", why)
 	}
 	if h.inHostSince.IsZero() {

@@ -35,12 +35,12 @@ func TestOnlyALostPathIsAFallback(t *testing.T) {
 		"TCP, later":   {func(r *record.Result) { r.Link, r.Run = record.LinkTCP, "later" }, true, ""},
 		"TCP, as told": {func(r *record.Result) { r.Link, r.Config = record.LinkTCP, map[string]string{"NCCL_IB_DISABLE": "1"} }, false, ""},
 		"TCP, for a new node": {func(r *record.Result) {
-			r.Link, r.Hosts, r.Notes = record.LinkTCP, []string{"a", "c"}, []string{record.TCPFallbackNote}
+			r.Link, r.Hosts, r.Gaps = record.LinkTCP, []string{"a", "c"}, record.Gaps{record.GapRDMA: ""}
 		}, false, "RDMA ports"},
 		"host memory":        {func(r *record.Result) { r.Memory = record.MemoryHost }, true, ""},
 		"host memory, later": {func(r *record.Result) { r.Memory, r.Run = record.MemoryHost, "later" }, false, "GPU memory since"},
 		"no GPUDirect, later": {func(r *record.Result) {
-			r.Memory, r.Run, r.Notes = record.MemoryHost, "later", []string{record.NoGPUDirectNote}
+			r.Memory, r.Run, r.Gaps = record.MemoryHost, "later", record.Gaps{record.GapGPUDirect: ""}
 		}, true, "GPUDirect"},
 	} {
 		r := watchOf(20, c.change)

@@ -11,7 +11,7 @@ import (
 
 // The worker's HTTPS API. All bodies are JSON, and an error is a Refusal.
 //
-//	POST   /v1/job                Spec → Accepted: start a runner; 409 while another job holds the node
+//	POST   /v1/job                Spec → Accepted: start a runner; 409 while another command has the node
 //	GET    /v1/job/{id}/events    one Event per line until the runner exits; one reader only
 //	POST   /v1/job/{id}/command   Command → 204; KindPing is the owner's keepalive
 //	DELETE /v1/job/{id}           stop the runner → 204 once it has exited
@@ -19,20 +19,22 @@ import (
 //	GET    /v1/node               → NodeInfo
 //	GET    /v1/state              → NodeState
 //	GET    /v1/topo               → record.Topology
-//	GET    /v1/check              → NodeCheck; ?watch=1s&gbps=400; with &again, since the caller's last check
+//	GET    /v1/check              → NodeCheck; ?watch=1s&gbps=400; with &again, since the caller's last check; 409 during another
 //	GET    /v1/hold               → no body: keep the GPU driver open until the connection ends
+//	GET    /v1/reserve            → 101, see ReservationProtocol; ?coordinator=ID&command=run; 409 if the node is busy
 //	GET    /v1/part/{sum}         → a cached SharedPart, for another worker
 //	GET    /v1/time               → {"time": the node's clock}
 const (
-	PathJob   = "/v1/job"
-	PathNode  = "/v1/node"
-	PathState = "/v1/state"
-	PathTopo  = "/v1/topo"
-	PathCheck = "/v1/check"
-	PathHold  = "/v1/hold"
-	PathPart  = "/v1/part"
-	PathTime  = "/v1/time"
-	KindPing  = "ping"
+	PathJob     = "/v1/job"
+	PathNode    = "/v1/node"
+	PathState   = "/v1/state"
+	PathTopo    = "/v1/topo"
+	PathCheck   = "/v1/check"
+	PathHold    = "/v1/hold"
+	PathReserve = "/v1/reserve"
+	PathPart    = "/v1/part"
+	PathTime    = "/v1/time"
+	KindPing    = "ping"
 )
 
 // Limits and intervals that both sides of the API share.
@@ -47,7 +49,7 @@ const (
 // A Refusal is the body of an error response.
 type Refusal struct {
 	Error string    `json:"error"`
-	Busy  *Activity `json:"busy,omitempty"` // set if another job holds the node
+	Busy  *Activity `json:"busy,omitempty"` // set if another command has the node
 }
 
 // Accepted is the response to a Spec.
@@ -70,13 +72,12 @@ type NodeInfo struct {
 	Defaults []settings.FileSetting `json:"defaults,omitempty"`
 }
 
-// Activity describes the job that a worker is busy with.
+// Activity describes the command that a worker is busy with.
 type Activity struct {
-	Job     string  `json:"job"`
+	Job     string  `json:"job"`               // empty between launches
 	Command string  `json:"command,omitempty"` // the busbw subcommand; empty for older releases
 	By      string  `json:"by"`                // the owner's display name
-	Seconds float64 `json:"seconds"`           // age of the job
-	Between bool    `json:"between,omitempty"` // the job has ended, but its command may start another
+	Seconds float64 `json:"seconds"`           // since it took the node
 }
 
 func (d Activity) String() string {
@@ -88,9 +89,6 @@ func (d Activity) String() string {
 		return what
 	}
 	lasted := time.Duration(d.Seconds * float64(time.Second))
-	if d.Between {
-		what += ", between two launches,"
-	}
 	return fmt.Sprintf("%s of %s since %s (%s)", what, textfmt.Clean(d.By, 2*cluster.MaxHost),
 		time.Now().Add(-lasted).Format(time.TimeOnly), lasted.Round(time.Second))
 }

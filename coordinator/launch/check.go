@@ -3,8 +3,10 @@ package launch
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -72,14 +74,13 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 	answers := make([]NodeCheck, len(members))
 	errs := make([]error, len(members))
 	skew := make([]clockOffset, len(members))
-	within, cancel := context.WithTimeout(ctx, watch+inspectTimeout*time.Duration(1+len(members)/maxParallelQueries))
-	defer cancel()
+	timeout := watch + inspectTimeout*time.Duration(1+len(members)/maxParallelQueries)
 	var mu sync.Mutex
 	QueryEach(members, func(i int, m cluster.Member) {
 		r := newRemote(c.Identity(), "node "+nodes[i].Host, m)
 		defer r.close()
-		if errs[i] = r.callWithRetry(within, http.MethodGet, path, nil, &answers[i]); errs[i] == nil {
-			skew[i], errs[i] = r.measureClock(within)
+		if errs[i] = r.check(ctx, path, timeout, &answers[i]); errs[i] == nil {
+			skew[i], errs[i] = r.measureClock(ctx)
 		}
 		if done != nil {
 			mu.Lock()
@@ -103,7 +104,30 @@ func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch
 		facts = append(facts, NodeFacts{name, members[i].Machine, a.Facts})
 		out = append(out, skew[i].finding(name))
 	}
-	return DiscountDownPorts(slices.Concat(ComparePartitions(out), CompareFacts(facts), CompareLinks(out))), ctx.Err()
+	CompareDesigns(out, facts)
+	return DiscountDownPorts(slices.Concat(ComparePartitions(out), ExcuseMixedCards(CompareFacts(facts), facts), CompareLinks(out))), ctx.Err()
+}
+
+// check makes the node check itself. It waits for the checks of other commands, which does not count towards timeout,
+// unless one has taken longer than any check may.
+func (r *remote) check(ctx context.Context, path string, timeout time.Duration, answer *NodeCheck) error {
+	for {
+		within, cancel := context.WithTimeout(ctx, timeout)
+		err := r.callWithRetry(within, http.MethodGet, path, nil, answer)
+		cancel()
+		other := busyWith(err)
+		if other == nil {
+			return err
+		}
+		if other.Seconds > (MaxWatch + timeout).Seconds() {
+			return fmt.Errorf("%s: an earlier check hangs: %s", r.name, other)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(cluster.Jitter(AliveInterval)):
+		}
+	}
 }
 
 // findingsOf returns the findings, whose node and verdict are not trusted.
@@ -121,13 +145,11 @@ func (a *NodeCheck) findingsOf(node string) []record.Finding {
 // CheckAgain makes a member repeat the checks of what a load can break. Error counters are compared with those at this
 // client's last CheckNodes.
 func (c *Client) CheckAgain(ctx context.Context, m cluster.Member, gbps float64) ([]record.Finding, error) {
-	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
-	defer cancel()
 	r := newRemote(c.Identity(), "node "+m.Host, m)
 	defer r.close()
 	query := url.Values{"again": {""}, "watch": {"0s"}, "gbps": {strconv.FormatFloat(gbps, 'g', -1, 64)}}
 	var answer NodeCheck
-	if err := r.callWithRetry(ctx, http.MethodGet, withPortSettings(PathCheck, query), nil, &answer); err != nil {
+	if err := r.check(ctx, withPortSettings(PathCheck, query), inspectTimeout, &answer); err != nil {
 		return nil, err
 	}
 	return answer.findingsOf(m.Host), nil
@@ -139,6 +161,9 @@ func NoAnswer(node string, m cluster.Member, why error) record.Finding {
 		Subject: "worker", Got: "did not answer: " + why.Error(), Want: "an answer",
 		Evidence: []record.Evidence{{From: "HTTPS " + m.API.String(), Value: why.Error()}},
 		Remedy:   "check that the node is up, and that its worker is running and reachable"}
+	if timeout, ok := errors.AsType[net.Error](why); ok && timeout.Timeout() { // gossip fits into small packets, but TLS does not
+		f.Remedy += "; if it answers a ping, check the MTU of its switch port"
+	}
 	if m.Blocked {
 		f.Got, f.Remedy = "a firewall blocks the port on which it listens for jobs", cluster.FirewallRemedy // alike, so that nodes are merged
 		f.Evidence[0].Value = fmt.Sprintf("TCP port %d is blocked, although its gossip port answers", m.API.Port())
@@ -154,6 +179,8 @@ const maxSkew = 100 * time.Millisecond
 
 // measureClock queries a node's time several times and keeps the sample with the shortest round trip.
 func (r *remote) measureClock(ctx context.Context) (best clockOffset, err error) {
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
+	defer cancel()
 	for i := range 4 {
 		var info struct {
 			Time time.Time `json:"time"`
@@ -214,7 +241,7 @@ func factRules() []factRule {
 		{"RDMA port rates", false, record.Fail, "see the rate findings of the node"},
 		{"subnet manager", false, record.Warn, "check that the nodes are on one fabric: ports in a subnet report the same subnet manager"},
 		{"RoCE GID row", false, record.Warn, "leave NCCL_IB_GID_INDEX unset: one index for all nodes cannot work"},
-		{"locked memory limit", false, record.Fail, "raise it where the worker is started (systemd: LimitMEMLOCK=infinity)"},
+		{memlockFact, false, record.Fail, "raise it where the worker is started (systemd: LimitMEMLOCK=infinity)"},
 		{"NCCL files", false, record.Warn, "make /etc/nccl.conf equal on all nodes, or remove it"},
 	}
 }
@@ -236,7 +263,7 @@ func differenceOf(fact string, by map[string][]string) *record.Difference {
 	switch {
 	case fact == "RDMA devices", fact == "RDMA driver", strings.HasPrefix(fact, "firmware of "), strings.HasPrefix(fact, "board of "):
 		d.MaySlow, d.Class = true, record.NICs
-	case fact == "locked memory limit": // it makes tests fail
+	case fact == memlockFact: // it makes tests fail
 	default:
 		d.MaySlow = fact == "GPUs" || countedDevices(fact) == record.Device{}
 	}

@@ -28,6 +28,8 @@ type Client struct {
 	Waiting     func(why error, timeout time.Duration) // optional; called once if workers are busy
 	Stacks      io.Writer                              // optional; receives the faulting stack of a runner that crashes
 
+	reserved reservations
+
 	mu       sync.Mutex
 	attempts map[string]int // starts so far, by the job ID of the first
 }
@@ -52,14 +54,17 @@ func (c *Client) Start(ctx context.Context, members []cluster.Member, spec Spec)
 		return nil, err
 	}
 	spec.Given = append(settings.NamesSetIn(os.Environ()), spec.Given...)
-	spec.Command = c.Command
-	return c.startWhenFree(ctx, func() (*Session, error) {
-		s, err := start(ctx, c.Identity(), c.Self(), members, c.nextAttempt(spec), c.Note)
-		if err == nil {
-			s.stacks = c.Stacks
-		}
-		return s, err
+	spec.Command, spec.Coordinator = c.Command, c.Self().ID
+	var s *Session
+	err := c.retryWhileBusy(ctx, func() (err error) {
+		s, err = start(ctx, c.Identity(), c.Self(), members, c.nextAttempt(spec), c.Note)
+		return err
 	})
+	if err != nil {
+		return nil, err
+	}
+	s.stacks = c.Stacks
+	return s, nil
 }
 
 // nextAttempt sets the attempt number of a spec.
@@ -82,6 +87,8 @@ type Running interface {
 	// Awake returns how long the launch has run, without network outages and suspensions of this process.
 	Awake() time.Duration
 	Close() error
+	// Losses returns the packet loss of the launch. It may be called only after Close.
+	Losses() []Loss
 }
 
 // Launch is Start with an interface as its result.
@@ -145,7 +152,7 @@ func IsTransient(err error) bool {
 		(errors.Is(err, ErrSilent) || errors.As(err, new(net.Error)) || isConnectionBroken(err))
 }
 
-// ErrBusy means that a launch did not start because its workers have another job.
+// ErrBusy means that another command has the workers.
 var ErrBusy = errors.New("use --wait-busy 1h to wait for it")
 
 // busyError wraps ErrBusy and records the age of the oldest blocking job.
@@ -161,14 +168,12 @@ func (b *busyError) Error() string   { return b.error.Error() + "; " + ErrBusy.E
 func wrapIfBusy(first error, errs []error) error {
 	b := &busyError{error: first}
 	for _, err := range errs {
-		var no *refusalError
-		switch {
+		switch busy := busyWith(err); {
 		case err == nil:
-		case !errors.As(err, &no) || no.busy == nil:
+		case busy == nil:
 			return first
-		case no.busy.Between: // the command may have just exited, and not all workers know yet
 		default:
-			b.jobAge = max(b.jobAge, time.Duration(no.busy.Seconds*float64(time.Second)))
+			b.jobAge = max(b.jobAge, time.Duration(busy.Seconds*float64(time.Second)))
 		}
 	}
 	return b
@@ -182,21 +187,21 @@ const (
 	busyPollInterval = 2 * time.Second
 )
 
-// startWhenFree calls start, and retries while workers are busy: after a collision, and for as long as the user
+// retryWhileBusy calls take, and retries while workers are busy: after a collision, and for as long as the user
 // asked to wait.
-func (c *Client) startWhenFree(ctx context.Context, start func() (*Session, error)) (*Session, error) {
+func (c *Client) retryWhileBusy(ctx context.Context, take func() error) error {
 	began, reported := time.Now(), false
 	for {
 		tried := time.Now()
-		s, err := start()
+		err := take()
 		var b *busyError
 		if !errors.As(err, &b) {
-			return s, err
+			return err
 		}
 		pause := 300*time.Millisecond + 4*time.Since(tried)
 		if b.jobAge > collisionWindow || time.Since(began) > 2*collisionWindow {
 			if time.Since(began) >= c.BusyTimeout {
-				return nil, err
+				return err
 			}
 			pause = busyPollInterval
 			if !reported && c.Waiting != nil {
@@ -206,7 +211,7 @@ func (c *Client) startWhenFree(ctx context.Context, start func() (*Session, erro
 		}
 		select {
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return ctx.Err()
 		case <-time.After(cluster.Jitter(pause)):
 		}
 	}

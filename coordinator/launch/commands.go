@@ -29,11 +29,16 @@ type OpenBody struct {
 	Token []byte   `json:"token"`
 	Rails []string `json:"rails,omitempty"` // RDMA ports to assign round-robin; if empty, each rank uses the nearest
 	GPUs  bool     `json:"gpus,omitempty"`  // discover GPUs
+	// LinkGPU is the CUDA device of a link test, or NearestGPU; nil for host memory.
+	LinkGPU *int `json:"link_gpu,omitempty"`
 	// MaxPorts limits the ports of a rank if Rails is empty; 0: no limit.
 	MaxPorts int `json:"max_ports,omitempty"`
 	// OnlyBarriers says that no data goes over busbw's queue pairs, so that ports which do not open are not an error.
 	OnlyBarriers bool `json:"only_barriers,omitempty"`
 }
+
+// NearestGPU stands for the GPU that is nearest to the port of a link test.
+const NearestGPU = -1
 
 // OpenReply describes a node and its data addresses.
 type OpenReply struct {
@@ -176,6 +181,8 @@ type CaseReply struct {
 	// Refused is the reason why this node cannot run this size, such as a lack of memory. The run continues with
 	// the next size.
 	Refused string `json:"refused,omitempty"`
+	// Occupied is set if the refused size would fit, were the GPU's memory free.
+	Occupied bool `json:"occupied,omitempty"`
 }
 
 // BatchBody requests a number of timed iterations.
@@ -270,15 +277,20 @@ const (
 
 // PairBody opens one end of a pair, and closes the previous one.
 type PairBody struct {
-	Peer    int `json:"peer"` // -1 if this node is idle in this round
-	QPs     int `json:"qps"`
-	Depth   int `json:"depth"` // outstanding messages per queue pair
-	MaxSize int `json:"max_size"`
+	Peer    int  `json:"peer"` // -1 if this node is idle in this round
+	QPs     int  `json:"qps"`
+	Depth   int  `json:"depth"` // outstanding messages per queue pair
+	MaxSize int  `json:"max_size"`
+	MTU     int  `json:"mtu,omitempty"` // upper bound in bytes; 0: none
+	GPU     bool `json:"gpu,omitempty"` // the buffers are in GPU memory
 }
 
 // PairReply holds the connection data for the peer.
 type PairReply struct {
 	Hello []byte `json:"hello,omitempty"`
+	// With buffers in GPU memory: how they are registered, and why NCCL would not use GPUDirect between this GPU and port.
+	Registration string `json:"registration,omitempty"`
+	TooFar       string `json:"too_far,omitempty"`
 }
 
 // PairTest describes one link test at one size.
@@ -298,6 +310,8 @@ type PairTimes struct {
 	Messages int       `json:"messages"` // total; exceeds len(Seconds) if latencies were subsampled
 	Warmup   int       `json:"warmup"`   // messages discarded
 	Settled  bool      `json:"settled"`
+	// Wrong counts the wrong bytes that arrived in this node's GPU memory; nil if it validated none.
+	Wrong *int64 `json:"wrong,omitempty"`
 	// Warnings are non-fatal events of the node's RDMA device. The serving node reports them too.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -311,6 +325,8 @@ type RDMA struct {
 	Aside []string `json:"aside,omitempty"` // active ports that are not for data
 	Notes []string `json:"notes,omitempty"` // hidden ports, and settings with no effect or an unexpected one
 	Idle  []string `json:"idle,omitempty"`  // data ports that no rank uses
+	// OnePort says why each rank has only one of its ports, if another failed to open.
+	OnePort string `json:"one_port,omitempty"`
 	// Absent is true if None is not a fault: the node has no device with RC queue pairs, or NCCL_IB_DISABLE is set.
 	Absent bool `json:"absent,omitempty"`
 	// DataDirect is true if a port in use has a data-direct interface.
@@ -380,6 +396,8 @@ type PortsReply struct {
 	Sent  []NVLinkTraffic `json:"sent,omitempty"`
 	// Effective holds the effective settings that are known only after the case has run.
 	Effective map[string]string `json:"effective,omitempty"`
+	// Sockets describes the interfaces that carried NCCL's channels. It is zero unless the rate of each is known.
+	Sockets Interfaces `json:"sockets,omitzero"`
 	// LinkBytes is what GPU ranks sent without peer access since the mark; StagedBytes of them went through host memory.
 	LinkBytes   uint64 `json:"link_bytes,omitempty"`
 	StagedBytes uint64 `json:"staged_bytes,omitempty"`
@@ -387,6 +405,12 @@ type PortsReply struct {
 	Unread string `json:"unread,omitempty"`
 	// Warnings are non-fatal events of the node's RDMA devices since the previous reply.
 	Warnings []string `json:"warnings,omitempty"`
+}
+
+// Interfaces are network interfaces of one node.
+type Interfaces struct {
+	Names    string  `json:"names"`         // joined by commas
+	LineGBps float64 `json:"line_gb_per_s"` // of all together
 }
 
 // NVLinkTraffic is the NVLink traffic of one GPU during the timed phase of a case.
@@ -451,10 +475,15 @@ type GPUs struct {
 	Own    []string `json:"own,omitempty"`    // per local rank: "GPU 0 (NVIDIA H100 80GB HBM3, 0000:18:00.0)"
 	IDs    []string `json:"ids,omitempty"`    // their UUIDs
 	Models []string `json:"models,omitempty"` // their product names; release 0.3 sends none
+	Memory []int64  `json:"memory,omitempty"` // their total bytes
 	// Islands holds one number per local rank. Ranks with the same number have peer access to each other.
 	Islands []int    `json:"islands,omitempty"`
 	Notes   []string `json:"notes,omitempty"` // why some ranks have no peer access
 }
+
+// RoomForBuffers returns the bytes that buffers can take of an idle GPU's total. The context, NCCL and the staging slots are assumed
+// to need an eighth, up to 2 GiB, and a runner uses nine tenths of what is then free.
+func RoomForBuffers(total int64) int64 { return (total - min(total/8, 2<<30)) / 10 * 9 }
 
 // KindTrace makes the ranks run the case once more and record a timeline: nothing → TraceReply.
 const KindTrace = "trace"

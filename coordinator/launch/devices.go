@@ -43,7 +43,8 @@ type DeviceTest struct {
 	Notes    []string  `json:"notes,omitempty"`
 	Error    string    `json:"error,omitempty"` // why the test failed or could not run
 
-	Devices []record.Device `json:"devices,omitempty"` // see record.Result; earlier releases send none
+	Devices  []record.Device `json:"devices,omitempty"`   // see record.Result; earlier releases send none
+	SlotGbps float64         `json:"slot_gbps,omitempty"` // see record.DeviceSlotGbps
 }
 
 // GPUPair names the GPUs of a copy as DeviceTest.Device does.

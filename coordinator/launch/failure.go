@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,12 +23,13 @@ type Failure struct {
 	Nodes     []Node
 	During    string    // command in progress; empty between commands
 	Last      *Progress // progress of the node that timed out
-	Suspect   int       // the node that most faults point at, if all are consequences; otherwise -1
+	Suspect   int       // the node that all stalled links share, or that most faults point at if all are consequences; or -1
 	Witnesses []Fault   // faults of other nodes
 	Gone      []int     // lost nodes
 	TimedOut  bool      // no node reported an error, so Node is only the one that seems to hold up the others
 
 	timedOutIn string // the command; the text names it already
+	stalled    []flow // after a time-out: the links on which TCP retransmits in vain
 }
 
 // A StartError is the error of a launch that did not start on some nodes. It wraps the error of the first.
@@ -230,7 +230,8 @@ func (j *Job) rootCause() *Failure {
 	}
 	out := &Failure{Fault: f, Nodes: j.nodes, During: j.currentCommand(), Suspect: -1}
 	for i, gone := range j.gone {
-		if gone && f.lost {
+		wasOrphaned := slices.ContainsFunc(j.faults, func(o Fault) bool { return o.Node == i && o.Orphaned }) // its worker is alive
+		if gone && f.lost && !wasOrphaned {
 			out.Gone = append(out.Gone, i)
 		}
 	}
@@ -303,13 +304,17 @@ func (j *Job) timeoutFailure() *Failure {
 			slow = f.Node
 		}
 	}
-	if why, at := j.findPacketLoss(); why != "" {
-		f.Text += "; " + why
-		if at >= 0 {
-			f.Node, f.Rank, slow = at, -1, at
+	stalled := j.stalledLinks()
+	if len(stalled) > 0 {
+		f.Text += "; TCP retransmits in vain between " + j.listLinks(stalled)
+		f.Remedy = "check the switch ports of both ends; if small messages pass, check their MTU"
+	} else if losses := j.findLosses(); len(losses) > 0 {
+		f.Text += "; " + j.describeLosses(losses)
+		if at := losses[0].Nodes; len(losses) == 1 && len(at) == 1 {
+			f.Node, f.Rank, slow = at[0], -1, at[0]
 		}
 	}
-	out := &Failure{Fault: f, Nodes: j.nodes, Suspect: -1, TimedOut: true, timedOutIn: j.kind}
+	out := &Failure{Fault: f, Nodes: j.nodes, Suspect: commonEnd(stalled), TimedOut: true, timedOutIn: j.kind, stalled: stalled}
 	if j.kind == KindBatch {
 		out.Last = j.progress[slow]
 	}
@@ -390,85 +395,4 @@ func ranksWithVerb(ranks []int, one, many string) string {
 // listRanks formats at most 16 ranks and counts the rest.
 func listRanks(ranks []int) string {
 	return textfmt.List(sliceutil.Map(ranks, strconv.Itoa), 16)
-}
-
-// Retransmits counts the TCP segments that a node sent and retransmitted to one peer.
-type Retransmits struct {
-	Peer          netip.Addr `json:"peer"`
-	Segments      uint64     `json:"segments"`
-	Retransmitted uint64     `json:"again"`
-}
-
-// A congested network also retransmits some packets. A connection counts as lossy only above both thresholds.
-const (
-	lossyShare       = 0.01
-	minLossySegments = 10 // segments
-)
-
-// longRun is how long a launch must run before a lossy node is reported. Lossy connections without a common node
-// are reported only once a single command takes this long: most commands take under a second, and congested links
-// lose packets everywhere.
-const longRun = 10 * time.Second
-
-// findPacketLoss describes the lossy connections, and returns the node that they all share. That is -1 if there is
-// none, or if there is only one connection, whose ends cannot be told apart.
-func (j *Job) findPacketLoss() (text string, node int) {
-	of := map[string]int{}
-	for i, n := range j.nodes {
-		if _, twice := of[n.Addr]; twice {
-			return "", -1 // nodes share a machine
-		}
-		of[n.Addr] = i
-	}
-	type total struct{ all, again uint64 }
-	type nodePair struct{ low, high int }
-	pairs := map[nodePair]total{}
-	for a, peers := range j.retransmits {
-		for _, r := range peers {
-			if b, ok := of[r.Peer.String()]; ok && a != b {
-				k := nodePair{min(a, b), max(a, b)}
-				pairs[k] = total{pairs[k].all + r.Segments, pairs[k].again + r.Retransmitted}
-			}
-		}
-	}
-	met, worst := make([]int, len(j.nodes)), total{}
-	var bad []nodePair
-	for k, t := range pairs {
-		if t.again >= minLossySegments && float64(t.again) >= lossyShare*float64(t.all) {
-			bad = append(bad, k)
-			met[k.low]++
-			met[k.high]++
-			worst.all, worst.again = worst.all+t.all, worst.again+t.again
-		}
-	}
-	if len(bad) == 0 {
-		return "", -1
-	}
-	share := fmt.Sprintf("%.1f %% of the packets were retransmitted", 100*float64(worst.again)/float64(worst.all))
-	node = slices.Index(met, len(bad))
-	if node >= 0 && len(bad) > 1 {
-		return fmt.Sprintf("%s loses packets: with %d other nodes %s", NodeName(j.nodes, node), len(bad), share), node
-	}
-	slices.SortFunc(bad, func(a, b nodePair) int { return cmp.Or(a.low-b.low, a.high-b.high) })
-	var between []string
-	for _, k := range bad[:min(len(bad), 4)] {
-		between = append(between, NodeName(j.nodes, k.low)+" and "+NodeName(j.nodes, k.high))
-	}
-	if n := len(bad) - len(between); n > 0 {
-		between = append(between, fmt.Sprintf("%d other pairs", n))
-	}
-	return fmt.Sprintf("packet loss between %s: %s", strings.Join(between, ", "), share), -1
-}
-
-// Note returns a warning about packet loss in a long launch, at most once.
-func (j *Job) Note(at time.Duration) string {
-	if j.noted || j.left == 0 || at < longRun {
-		return ""
-	}
-	text, node := j.findPacketLoss()
-	if text == "" || node < 0 && at < j.askedAt+longRun {
-		return ""
-	}
-	j.noted = true
-	return text + ", which slows this run; check that link (ethtool -S, the cable, the switch port)"
 }

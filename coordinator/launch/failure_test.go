@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -39,38 +38,14 @@ func TestFailedNode(t *testing.T) {
 	}
 }
 
-// The lossy node is the one that all lossy connections share. A single connection identifies no node.
-func TestPacketLoss(t *testing.T) {
-	nodes := []Node{{Host: "a", Addr: "10.0.0.1", Ranks: 1}, {Host: "b", Addr: "10.0.0.2", Ranks: 1},
-		{Host: "c", Addr: "10.0.0.3", Ranks: 1}, {Host: "d", Addr: "10.0.0.4", Ranks: 1}}
-	for _, c := range []struct {
-		name  string
-		again map[[2]int]uint64 // retransmits per 1000 segments
-		want  string
-		node  int
-	}{
-		{"healthy", map[[2]int]uint64{{0, 1}: 1, {1, 2}: 0}, "", -1},
-		{"one node", map[[2]int]uint64{{0, 2}: 50, {2, 1}: 40, {3, 2}: 60, {0, 1}: 1},
-			"node 2 (c) loses packets: with 3 other nodes 5.0 %", 2},
-		{"one connection", map[[2]int]uint64{{0, 1}: 0, {1, 2}: 50}, "packet loss between node 1 (b) and node 2 (c): 5.0 %", -1},
-		{"two connections", map[[2]int]uint64{{0, 1}: 50, {2, 3}: 50},
-			"packet loss between node 0 (a) and node 1 (b), node 2 (c) and node 3 (d)", -1},
-	} {
-		j := NewJob(nodes, DefaultTimeouts)
-		j.Ask(0, KindBatch, time.Minute)
-		for k, again := range c.again {
-			j.retransmits[k[0]] = append(j.retransmits[k[0]],
-				Retransmits{Peer: netip.MustParseAddr(nodes[k[1]].Addr), Segments: 1000, Retransmitted: again})
+func TestOrphanedNodesAreNotGone(t *testing.T) {
+	for orphaned, want := range []int{3, 2, 1, 0} {
+		j := NewJob(make([]Node, 3), DefaultTimeouts)
+		for node := range 3 {
+			j.Step(0, Event{Node: node, Kind: EventLost, Error: &Fault{Rank: -1, Peer: -1, Orphaned: node < orphaned}})
 		}
-		if text, node := j.findPacketLoss(); node != c.node || (text == "") != (c.want == "") || !strings.Contains(text, c.want) {
-			t.Errorf("%s: %q, node %d", c.name, text, node)
-		}
-		if early, late, again := j.Note(time.Second), j.Note(11*time.Second), j.Note(12*time.Second); early != "" ||
-			again != "" || (late == "") != (c.want == "") {
-			t.Errorf("%s: notes %q, %q, %q", c.name, early, late, again)
-		}
-		if f := j.timeoutFailure(); c.node >= 0 && f.Node != c.node || !strings.Contains(f.Text, c.want) {
-			t.Errorf("%s: %v", c.name, f)
+		if f, ok := errors.AsType[*Failure](j.Err()); !ok || len(f.Gone) != want {
+			t.Errorf("%d orphaned: %v; expected %d to be gone", orphaned, j.Err(), want)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func Groups(scope string, nodes []Node) ([][]int, error) {
 	}
 	for _, g := range groups {
 		if len(g) != len(groups[0]) {
-			return nil, fmt.Errorf("scope %s needs the same number of ranks on every node: %s", scope, describeRanks(nodes))
+			return nil, fmt.Errorf("scope %s needs the same number of ranks on every node: %s", scope, DescribeRanks(nodes))
 		}
 	}
 	return groups, nil
@@ -114,8 +114,8 @@ func Hosts(nodes []Node) []string {
 	return sliceutil.Map(nodes, func(n Node) string { return n.Host })
 }
 
-// describeRanks says which nodes have how many ranks: "3 on n7, 4 on n[1-6]".
-func describeRanks(nodes []Node) string {
+// DescribeRanks says which nodes have how many ranks: "3 on n7, 4 on n[1-6]".
+func DescribeRanks(nodes []Node) string {
 	hosts := map[int][]string{}
 	for _, n := range nodes {
 		hosts[n.Ranks] = append(hosts[n.Ranks], n.Host)

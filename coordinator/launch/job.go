@@ -32,7 +32,7 @@ type Job struct {
 	progress    []*Progress
 	retransmits [][]Retransmits // by node
 	askedAt     time.Duration   // start of the command in progress
-	noted       bool
+	loss        lossWatch
 	gone        []bool
 
 	seq           uint64
@@ -55,7 +55,7 @@ func NewJob(nodes []Node, l Timeouts) *Job {
 	n := len(nodes)
 	return &Job{
 		nodes: nodes, timeouts: l, lastHeard: make([]time.Duration, n), gaps: make([]time.Duration, n), inContact: make([]time.Duration, n),
-		progress: make([]*Progress, n), retransmits: make([][]Retransmits, n),
+		progress: make([]*Progress, n), retransmits: make([][]Retransmits, n), loss: lossWatch{flows: map[flow]traffic{}},
 		gone: make([]bool, n), waiting: make([]bool, n), answers: make([]json.RawMessage, n),
 	}
 }

@@ -132,6 +132,9 @@ func (l *Local) waitReady(ctx context.Context, n int) (err error) {
 	return err
 }
 
+// Reserve does nothing: no other command has the secret of these workers.
+func (*Local) Reserve(context.Context, []cluster.Member) error { return nil }
+
 // Pids returns the process IDs of the workers, in starting order.
 func (l *Local) Pids() []int {
 	return sliceutil.Map(l.procs, func(w *localWorker) int { return w.cmd.Process.Pid })

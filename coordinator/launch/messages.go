@@ -23,6 +23,8 @@ type Spec struct {
 	Colocated int `json:"beside,omitempty"`
 	// Preemptible is true if any other job may preempt this one.
 	Preemptible bool `json:"yields,omitempty"`
+	// Coordinator is the member ID of the job's owner, which may have reserved the node.
+	Coordinator string `json:"coordinator,omitempty"`
 	// Diagnose makes the worker keep the runner's log for Session.Log, with NCCL's lines and the stacks of a hang.
 	Diagnose bool `json:"diagnose,omitempty"`
 	// Twins gives the second half of each node's ranks the GPUs and ports of the first half, so that each device can be

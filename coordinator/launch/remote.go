@@ -24,7 +24,8 @@ type remote struct {
 	name    string // "node 1 (gpu2)"
 	base    string // https://IP:PORT
 	client  *http.Client
-	blocked error // if not nil, the error of every request
+	blocked error  // if not nil, the error of every request
+	upgrade string // if not empty, the protocol to which requests switch their connection
 }
 
 func newRemote(id *cluster.Identity, name string, m cluster.Member) *remote {
@@ -112,7 +113,7 @@ func isConnectionBroken(err error) bool {
 	return cluster.IsCertificateRejected(err)
 }
 
-// send returns the response if its status is 2xx.
+// send returns the response if its status is 2xx, or that of a requested upgrade.
 func (r *remote) send(ctx context.Context, method, path string, in []byte) (*http.Response, error) {
 	if r.blocked != nil {
 		return nil, r.blocked
@@ -124,6 +125,10 @@ func (r *remote) send(ctx context.Context, method, path string, in []byte) (*htt
 	// An idle connection may close at any time. This header lets net/http's Transport retry on a new one. The value
 	// is unused.
 	req.Header.Set("Idempotency-Key", "busbw")
+	if r.upgrade != "" {
+		req.Header.Set("Connection", "Upgrade")
+		req.Header.Set("Upgrade", r.upgrade)
+	}
 	resp, err := r.client.Do(req)
 	if err != nil {
 		hint := netHint(err)
@@ -132,7 +137,7 @@ func (r *remote) send(ctx context.Context, method, path string, in []byte) (*htt
 		}
 		return nil, fmt.Errorf("%s: %s: %w", r.name, hint, err)
 	}
-	if resp.StatusCode/100 == 2 {
+	if resp.StatusCode/100 == 2 || r.upgrade != "" && resp.StatusCode == http.StatusSwitchingProtocols {
 		return resp, nil
 	}
 	defer resp.Body.Close()
@@ -153,6 +158,14 @@ type refusalError struct {
 }
 
 func (r *refusalError) Error() string { return r.name + ": " + r.why }
+
+// busyWith returns what a worker is busy with, if err is a refusal for that reason, and otherwise nil.
+func busyWith(err error) *Activity {
+	if no, ok := errors.AsType[*refusalError](err); ok {
+		return no.busy
+	}
+	return nil
+}
 
 // netHint returns the usual cause of a failed request.
 func netHint(err error) string {

@@ -31,6 +31,7 @@ type Session struct {
 	started   []bool // per node: it may be running the job
 	began     time.Time
 	awake     atomic.Int64 // that of the Job, in ns
+	losses    []Loss       // those of the Job; set when the loop ends
 	note      func(string) // optional; shows a warning to the user
 	stacks    io.Writer    // optional; receives the stack of a crash that ends a command
 
@@ -55,6 +56,8 @@ type request struct {
 	timeout time.Duration
 	cancel  error // if not nil, cancel the job instead
 	done    chan response
+
+	isCollective bool // it prepares a case in which several nodes may send to one
 }
 
 // A sharedBody is a body that the nodes relay to each other.
@@ -78,6 +81,7 @@ func (s *Session) loop() {
 		var out []Command
 		select {
 		case <-s.ctx.Done():
+			s.losses = job.Losses()
 			if now != nil {
 				now.done <- response{err: errClosed}
 			}
@@ -88,6 +92,9 @@ func (s *Session) loop() {
 			if a.cancel != nil {
 				out = job.Cancel(time.Since(s.began), a.cancel)
 				break
+			}
+			if a.isCollective {
+				job.BeginCollectives()
 			}
 			now, out = a, job.Ask(time.Since(s.began), a.kind, a.timeout)
 		case <-tick.C:
@@ -118,6 +125,9 @@ func (s *Session) loop() {
 // Awake implements Running.
 func (s *Session) Awake() time.Duration { return time.Duration(s.awake.Load()) }
 
+// Losses implements Running.
+func (s *Session) Losses() []Loss { return s.losses }
+
 var errClosed = errors.New("the launch was closed")
 
 // Do sends a command to the runner of every node. It returns the replies by node, or one error that names the root
@@ -137,6 +147,7 @@ func (s *Session) Do(ctx context.Context, kind string, body func(node int) any, 
 			continue
 		}
 		last, alike = c, i == 0
+		a.isCollective = ok && c.Scope != PairScope
 		b, err := json.Marshal(of)
 		if err != nil {
 			return nil, fmt.Errorf("command %q: %w", kind, err)

@@ -35,6 +35,8 @@ type StreamOpenBody struct {
 	Port  int   `json:"port"`  // among each rank's ports, counted from 0
 	Bytes int   `json:"bytes"` // per message
 	GPU   bool  `json:"gpu"`   // the streams use GPU memory
+
+	MinQPs int `json:"min_qps,omitempty"` // queue pairs of a stream, unless the node's settings ask for more
 }
 
 // StreamHellos holds connection data by local rank.

@@ -21,7 +21,7 @@ type SuspicionKind int
 // The kinds of suspicions.
 const (
 	OwnFault   SuspicionKind = iota // the node failed by itself, as when its runner crashed
-	BrokenLink                      // the connection between the nodes broke; either end may report it
+	BrokenLink                      // the connection between the nodes broke or stalled; either end may report it
 	Witnessed                       // the nodes noticed a fault that may be another's: a time-out, or an error of NCCL
 )
 
@@ -38,6 +38,9 @@ func Suspicions(err error) []Suspicion {
 	}
 	if f.Unreachable && (len(f.Nodes) == 1 || slices.ContainsFunc(f.Witnesses, func(w Fault) bool { return w.Unreachable })) {
 		return nil
+	}
+	if len(f.stalled) > 0 { // the node that waits may be the healthy end
+		return disjointLinks(f.stalled)
 	}
 	faults := append([]Fault{f.Fault}, f.Witnesses...)
 	var alone []int
@@ -78,17 +81,25 @@ func (f *Failure) peerNode(x Fault) int {
 	return NodeOf(f.Nodes, x.Peer)
 }
 
-// brokenLinks returns the link of the first fault, and others that broke by themselves. Links that share a node count
-// once, because one bad port breaks its connections to all peers.
-func (f *Failure) brokenLinks(faults []Fault) (out []Suspicion) {
-	named := map[int]bool{}
+// brokenLinks returns the link of the first fault, and others that broke by themselves.
+func (f *Failure) brokenLinks(faults []Fault) []Suspicion {
+	var links []flow
 	for i, x := range faults {
-		peer := f.peerNode(x)
-		if i > 0 && x.Consequence || peer < 0 || named[x.Node] || named[peer] {
-			continue
+		if peer := f.peerNode(x); peer >= 0 && (i == 0 || !x.Consequence) {
+			links = append(links, flow{x.Node, peer})
 		}
-		named[x.Node], named[peer] = true, true
-		out = append(out, Suspicion{BrokenLink, []int{x.Node, peer}})
+	}
+	return disjointLinks(links)
+}
+
+// disjointLinks suspects links. Those that share a node count once, because one bad port breaks its connections to all peers.
+func disjointLinks(links []flow) (out []Suspicion) {
+	named := map[int]bool{}
+	for _, l := range links {
+		if !named[l.from] && !named[l.to] {
+			named[l.from], named[l.to] = true, true
+			out = append(out, Suspicion{BrokenLink, []int{l.from, l.to}})
+		}
 	}
 	return out
 }

@@ -67,16 +67,22 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		a := &acceptRun{launcher: l, opts: o, req: req, file: file}
 		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
 		a.input.Soak, a.input.Count, a.input.Expected = o.Soak, o.Nodes, o.Expect
-		began, present := time.Now(), l.presentHosts()
 		var err error
 		if a.lineup, err = newLineup(l.members, o.Only); err != nil {
 			return err
 		}
+		if err := a.reserveNodes(ctx); err != nil {
+			return err
+		}
+		began, present := time.Now(), l.presentHosts()
 		end := a.withFarEnds(ctx, func() error {
 			a.startBudget(o.PairTests) // slow switches must not cost a stage
 			return a.runWithPartners(ctx)
 		})
 		a.input.OtherWorkers = a.untestedOf(append(present, l.presentHosts()...)) // a repaired node may have joined meanwhile
+		a.input.LostHosts = a.untestedOf(l.LostHosts())
+		a.input.Findings = append(a.input.Findings, a.lossFindings()...)
+		end = errors.Join(end, l.storeLosses(a.file))
 		judged := &AcceptResult{Report: accept.Judge(a.input), Dir: o.Out, results: a.input.Results}
 		judged.Seconds = time.Since(began).Seconds()
 		judged.AdaptCommands(o.AdaptCommand)
@@ -84,6 +90,11 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		return end
 	})
 	return out, err
+}
+
+// lossFindings returns the warnings about packet loss, except those of partners that were replaced.
+func (a *acceptRun) lossFindings() []record.Finding {
+	return slices.DeleteFunc(LossFindings(a.losses...), func(f record.Finding) bool { return !slices.Contains(a.input.Nodes, f.Node) })
 }
 
 // presentHosts returns the hosts of all workers, also of those that the command does not use.

@@ -49,3 +49,38 @@ func (a *acceptRun) withoutBusy(ctx context.Context, members []cluster.Member) (
 	}
 	return idle
 }
+
+// reserveNodes reserves the nodes that take part. A re-test leaves all others free.
+func (a *acceptRun) reserveNodes(ctx context.Context) error {
+	l := a.lineup
+	if l == nil {
+		return a.reserve(ctx, a.members)
+	}
+	a.replaceTakenPartners(ctx)
+	l.held = append(l.held, l.members()...)
+	return a.reserve(ctx, l.members())
+}
+
+// replaceTakenPartners does without the partners that another command is using, if enough nodes remain for a verdict.
+func (a *acceptRun) replaceTakenPartners(ctx context.Context) {
+	l := a.lineup
+	taken := a.takenOf(ctx, without(l.partners, l.held))
+	if len(taken) == 0 {
+		return
+	}
+	partners, spares := without(l.partners, taken), without(l.spares, a.takenOf(ctx, l.spares))
+	if len(partners)+len(spares) >= max(1, a.nodesForAVerdict(&accept.Report{})-len(l.named)) {
+		n := min(len(taken), len(spares))
+		l.partners, l.spares = append(partners, spares[:n]...), spares[n:]
+	}
+}
+
+// takenOf returns the members that are busy with a command that does not yield.
+func (a *acceptRun) takenOf(ctx context.Context, members []cluster.Member) (taken []cluster.Member) {
+	for i, state := range a.States(ctx, members) {
+		if state != nil && state.Busy != nil && state.Busy.Command != record.WatchVerb {
+			taken = append(taken, members[i])
+		}
+	}
+	return taken
+}

@@ -16,6 +16,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -23,7 +24,7 @@ import (
 // NCCL logs "Using network Socket" for every communicator, also for one that needs no network.
 const (
 	chosenNetworkKey = "nccl network" // of record.Result.Effective
-	socketNetwork    = "Socket"
+	socketNetwork    = string(ncclpath.Socket)
 	networkVariable  = "NCCL_NET" // asks for a network by that name
 )
 
@@ -32,6 +33,8 @@ type ncclNetwork struct {
 	chosen    string // "IB", socketNetwork, or the name of a plugin
 	isUsed    bool   // it has had channels, and not on sockets
 	onSockets bool   // a finding says so
+
+	hasNVLinkPair, hasSplitPair bool // with some partner, it was in one NVLink domain, or in two
 }
 
 // activeRDMAPorts returns those of a node that are for collectives.
@@ -101,12 +104,12 @@ func (a *acceptRun) noteNetworks(b *bench.Bench, r *record.Result) {
 	a.noteSocketsSetting(r)
 	var onSockets []string
 	for i, effective := range b.EffectiveByNode() {
-		host, channels := b.Nodes[i].Host, profile.ChannelsOf(effective)
+		host, channels := b.Nodes[i].Host, ncclpath.Of(effective)
 		n := a.networks[host]
 		if name := effective[chosenNetworkKey]; name != "" {
 			n.chosen = name
 		}
-		n.isUsed = n.isUsed || channels.Network
+		n.isUsed = n.isUsed || channels.RDMA
 		if a.networks[host] = n; channels.Sockets {
 			onSockets = append(onSockets, host)
 		}
@@ -167,6 +170,7 @@ func (a *acceptRun) measurePairsOnPorts(
 	}
 	p.inspect = func(b *bench.Bench, r *record.Result) error {
 		a.noteNetworks(b, r)
+		a.noteDomains(r, b.EffectiveByNode())
 		if hosts := hostsOffPorts(r, b.EffectiveByNode(), a.hostsWithPorts(), clearsPorts); len(hosts) > 0 {
 			return &offPortsError{hosts}
 		}
@@ -198,8 +202,8 @@ func hostsOffPorts(r *record.Result, byNode []map[string]string, hasPorts map[st
 		return nil
 	}
 	isOff := func(node int) bool {
-		channels := profile.ChannelsOf(byNode[node])
-		return channels.Sockets || needsNetwork && !channels.Network
+		channels := ncclpath.Of(byNode[node])
+		return channels.Sockets || needsNetwork && !channels.RDMA
 	}
 	withPorts := func(node int) bool { return hasPorts[r.Hosts[node]] }
 	for _, pair := range r.Pairs {

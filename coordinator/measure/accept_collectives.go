@@ -111,6 +111,11 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 	if n := len(members) - len(good); n > 0 {
 		fmt.Fprintf(a.Errs, "collectives: excluding %s that failed\n", textfmt.Count(n, "node"))
 	}
+	if ranks := a.ranksOfUnequalNodes(good); ranks > 0 {
+		fmt.Fprintf(a.Errs, "collectives: using %s of each node, because their numbers differ\n", textfmt.Count(ranks, "GPU"))
+		a.Ranks = ranks
+		defer func() { a.Ranks = 0 }()
+	}
 	alike := a.withUsualRanks(good)
 	for _, m := range without(good, alike) {
 		a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Collective, Verdict: record.Unknown, Node: m.Host,
@@ -135,6 +140,19 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 		errs = append(errs, a.measureNetwork(ctx, alike)) // last, because NCCL may hang in it
 	}
 	return nil, worstError(errs)
+}
+
+// ranksOfUnequalNodes returns the number of ranks that all members have, if theirs differ by design, and otherwise 0.
+func (a *acceptRun) ranksOfUnequalNodes(members []cluster.Member) int {
+	gpus := map[string]int{}
+	for _, t := range a.input.Topologies {
+		gpus[t.Node] = len(t.GPUs)
+	}
+	missesGPUs := func(m cluster.Member) bool { return m.Ranks != gpus[m.Host] }
+	if len(a.withUsualRanks(members)) == len(members) || slices.ContainsFunc(members, missesGPUs) {
+		return 0
+	}
+	return profile.FewestCards(a.input.Topologies)
 }
 
 // needsPath reports whether anything between nodes is to be measured on a path.

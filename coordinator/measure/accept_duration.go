@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/bench"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
@@ -81,6 +82,21 @@ func (a *acceptRun) announceNetwork(given *profile.Profile) {
 	}
 	if cost := a.networkCost(trays); cost > 0 && !given.IsForRacks() {
 		fmt.Fprintf(a.Errs, "estimated duration: %s more, to test NCCL over the network of nodes that share NVLink\n", cost)
+	}
+}
+
+// announceTurns adds to the estimate if ranks take turns on their ports, which only an open launch shows.
+func (p *pairRun) announceTurns(tester *bench.PairTester, rounds [][][2]int) {
+	each := pairRoundCost + pairDirections*p.opts.Time
+	if p.opts.Engine == record.NCCLEngine {
+		each = ncclRoundCost + pairDirections*trialCost
+	}
+	var more time.Duration
+	for _, round := range rounds {
+		more += time.Duration(tester.Turns(round)-1) * each
+	}
+	if more > 0 {
+		fmt.Fprintf(p.Errs, "estimated duration: %s more, because ranks that share a port take turns\n", more.Round(time.Second))
 	}
 }
 

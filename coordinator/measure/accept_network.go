@@ -13,8 +13,8 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/coordinator/profile"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -212,10 +212,10 @@ func (n *networkRun) measureOnce(ctx context.Context, l layout, bytes int64) (r 
 func (n *networkRun) checkChannels(trays []int) error {
 	var others []string
 	for _, tray := range trays {
-		switch channels := profile.ChannelsOf(n.bench.EffectiveByNode()[tray]); {
+		switch channels := ncclpath.Of(n.bench.EffectiveByNode()[tray]); {
 		case channels.Sockets:
 			return errOnSockets
-		case !channels.OnlyNetwork():
+		case !channels.OnlyRDMA():
 			others = append(others, n.hosts[tray])
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/skiptest"
 	"busbw/reports/sliceutil"
 	"busbw/reports/store"
@@ -136,7 +137,7 @@ func TestHealthyRacksPass(t *testing.T) {
 func expectLinksApart(t *testing.T, got *AcceptResult, onEFA bool) {
 	t.Helper()
 	for _, r := range readResults(t, filepath.Join(got.Dir, store.NetworkFile)) {
-		if r.Op != "all_gather" || r.Config[profile.MNNVLVariable] != "0" || !profile.ChannelsOf(r.Effective).OnlyNetwork() {
+		if r.Op != "all_gather" || r.Config[profile.MNNVLVariable] != "0" || !ncclpath.Of(r.Effective).OnlyRDMA() {
 			t.Errorf("in %s: %s with %v, %v", store.NetworkFile, r.Op, r.Config, r.Effective)
 		}
 	}
@@ -451,7 +452,7 @@ func TestNetworkWithoutRDMAIsNotAdvisedAgain(t *testing.T) {
 		o.Profile = o.Profile.WithNetwork(record.Network{Ports: 8, Gbps: 200})
 		got := mustAccept(t, sim, o)
 		i := slices.IndexFunc(got.Set, func(f record.Finding) bool { return f.ID == findingid.Hardware && f.Verdict == record.Fail })
-		if i < 0 || got.Set[i].Remedy != noRDMARemedy {
+		if i < 0 || got.Set[i].Remedy != noRDMARemedy(profile.Auto) {
 			t.Error(screenOf(t, got.Report))
 		}
 	})

@@ -26,6 +26,7 @@ type lineup struct {
 	partners []cluster.Member
 	spares   []cluster.Member // best first
 	reserves []cluster.Member // replaced only because of their NCCL
+	held     []cluster.Member // reserved so far
 	replaced []string
 	changed  bool // partners were replaced or added during this attempt
 	final    bool // this attempt is the last
@@ -111,6 +112,7 @@ func (a *acceptRun) runWithPartners(ctx context.Context) error {
 			a.input.Stages = []accept.Stage{{Name: "starting again", Why: err.Error()}}
 			return err
 		}
+		_ = a.reserveNodes(ctx) // the stages report an interrupt, and a partner that stays busy
 	}
 }
 

@@ -45,7 +45,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	p.limits = a.pairLimits
 	p.opts.withoutMNNVL = len(a.racksWithPorts(able)) > 0
 	left, err := a.measurePairsOnPorts(ctx, p, able, true)
-	a.input.Table, a.input.Pairs = p.table, p.report
+	a.input.Table, a.input.Pairs, a.input.PairCaveats = p.table, p.report, p.caveats
 	a.input.Results = append(a.input.Results, p.pairResults...)
 	a.reportWrongPairs(a.file.wrong-countWrong(a.input.Results), resultsName)
 	if path == onNCCL && isRunnerError(err) {
@@ -142,7 +142,11 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 		p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{PortsTested: overRDMA && !wereTooFew} }
 		p.opts.Rounds = min(ncclPairRounds, cmp.Or(p.opts.Rounds, ncclPairRounds))
 	})
+	inOneRack := a.areOneRack(members)
 	for _, f := range found {
+		if inOneRack {
+			a.explainDetached(&f)
+		}
 		f.Subject += ", " + onNCCL.String()
 		f.Measured.Relative = true
 		if f.ID == findingid.Pairs {

@@ -75,8 +75,8 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 			req.Settings[v.Name] = v.Default
 		}
 	}
-	const runsNCCL = false // it only looks for the library, and as the first launch it meets every node that cannot start
-	members, err = a.retryDroppingFailed(ctx, members, 1, runsNCCL, func(members []cluster.Member, nodes []launch.Node) (err error) {
+	// It runs neither NCCL nor a transfer. As the first launch, it meets every node that cannot start.
+	members, err = a.retryDroppingFailed(ctx, members, 1, nil, func(members []cluster.Member, nodes []launch.Node) (err error) {
 		session, b, err := a.start(ctx, members, nodes, req)
 		if err != nil {
 			return err

@@ -71,7 +71,7 @@ func addNewFindings(first, later []record.Finding) []record.Finding {
 		passed, hadPassed := index[key{node: f.Node, id: f.ID, subject: f.Subject, verdict: record.Pass}]
 		isNotable := f.Verdict == record.Fail || f.Verdict == record.Warn || conclusion.IsDriverMessage(f)
 		ownTrace := f.ID == findingid.GPUClocks // the driver's utilization lags, so a GPU that has become idle seems busy and slow
-		if known || !isNotable || ownTrace {
+		if known || !isNotable || ownTrace || f.State == record.ByDesign {
 			continue
 		}
 		if f.Got = "after the load: " + f.Got; hadPassed && first[passed].Verdict == record.Pass {

@@ -63,6 +63,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
 		a.fitProfile()
 		a.announceNetwork(given)
+		a.opts.Profile.Enforce(found)
 		uncabled := a.opts.Profile.Uncabled(a.input.Topologies)
 		found, a.req.Uncabled = uncabled.Excuse(found), uncabled.Has
 		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
@@ -152,14 +153,21 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 	return nodes > 1 && slices.Contains(slices.Collect(maps.Values(count)), nodes)
 }
 
-// noRDMARemedy is the remedy if a profile or --network counts ports, and no node has an RDMA device.
-const noRDMARemedy = "only RDMA ports count, and no node has one: check the driver of the NICs; " +
-	"if they have no RDMA, use --profile auto without --network"
+// noRDMARemedy returns the remedy if a profile or --network counts ports, and no node has an RDMA device.
+// fitting is the result of profile.Fitting.
+func noRDMARemedy(fitting string) string {
+	const remedy = "only RDMA ports count, and no node has one: check the driver of the NICs; if they have no RDMA, "
+	if fitting == "" {
+		return remedy + "omit --profile and --network"
+	}
+	return remedy + "use --profile " + fitting + " without --network"
+}
 
 // rejectProfile fails the set instead of its nodes: how they differ from a wrong profile says nothing about their health.
 func (a *acceptRun) rejectProfile(differences []record.Finding) error {
-	want, remedy := "", "choose one from busbw profile list; check that the workers see the GPUs"
-	if name := profile.Fitting(profile.FoundInTopologies(a.input.Topologies)); name != "" {
+	want, remedy := "", "check that the workers see the GPUs; otherwise omit --profile, because none has limits for this hardware"
+	name := profile.Fitting(profile.FoundInTopologies(a.input.Topologies))
+	if name != "" {
 		remedy = "if this is the hardware that was ordered, use --profile " + name + " instead; busbw profile list has the others"
 	}
 	hasGPUs := slices.ContainsFunc(a.input.Topologies, func(t record.Topology) bool {
@@ -174,7 +182,8 @@ func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 			if f.Verdict = record.Unknown; hasGPUs && f.Device.Class == record.NICs {
 				want, remedy = f.ShortWant(), "if the nodes have the ports that were ordered, state these with --network; otherwise "+f.Remedy
 				if !anyRDMA {
-					remedy, f.Remedy = noRDMARemedy, noRDMARemedy
+					remedy = noRDMARemedy(name)
+					f.Remedy = remedy
 				}
 			}
 		}

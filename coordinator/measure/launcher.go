@@ -25,6 +25,7 @@ type launcher struct {
 	latest     launch.Running    // the last launch that started
 	dropped    []cluster.Member  // left out of all later launches
 	lost       []record.Finding  // about the dropped members, and about errors that did not return
+	losses     []record.Result   // incidents of packet loss
 	printed    *launch.Failure   // the last one that progress lines have quoted
 	yields     bool              // launches yield to any other command
 	header     []string          // header lines of the last launch
@@ -38,6 +39,22 @@ func (l *launcher) startBudget(t PairTests) {
 	l.deadline, l.isStrict = time.Now().Add(t.Budget), t.StrictBudget
 }
 
+// reserve keeps members for this command until it ends. Commands call it as soon as they have chosen their nodes.
+func (l *launcher) reserve(ctx context.Context, members []cluster.Member) error {
+	err := l.Reserve(ctx, members)
+	if errors.Is(err, context.Canceled) {
+		return ErrInterrupted
+	}
+	return err
+}
+
+// excuse keeps the time of a failure out of the default budget. The time-outs of a few nodes would cost all others their verdict.
+func (l *launcher) excuse(took time.Duration) {
+	if !l.isStrict {
+		l.deadline = l.deadline.Add(took)
+	}
+}
+
 // launchOnce starts a launch, prepares its nodes for req and runs do on it.
 func (l *launcher) launchOnce(
 	ctx context.Context, members []cluster.Member, nodes []launch.Node, req *bench.Request, do func(context.Context, *bench.Bench) error,
@@ -46,7 +63,10 @@ func (l *launcher) launchOnce(
 	if err != nil {
 		return err
 	}
-	defer closeKeepingError(session, &err)
+	defer func() {
+		closeKeepingError(session, &err)
+		l.noteLosses(session.Losses(), nodes, req.Verb)
+	}()
 	if slices.EqualFunc(members, l.knownFor, func(a, b cluster.Member) bool { return a.ID == b.ID }) {
 		b.Calibration = l.known
 	}
@@ -65,6 +85,11 @@ const startRetryDelay = 2 * time.Second
 func (l *launcher) start(
 	ctx context.Context, members []cluster.Member, nodes []launch.Node, req *bench.Request,
 ) (launch.Running, *bench.Bench, error) {
+	if !l.yields { // a restarted worker is not reserved yet
+		if err := l.Reserve(ctx, members); err != nil {
+			return nil, nil, err
+		}
+	}
 	spec := launch.Spec{Run: l.runID, Launch: l.nextLaunch, Nodes: nodes, Settings: req.Settings,
 		Given: req.Given, NCCL: req.NCCL, Tuner: req.Tuner, Preemptible: l.yields}
 	l.nextLaunch++

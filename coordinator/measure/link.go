@@ -19,8 +19,11 @@ type LinkOptions struct {
 	Members    []string // two names, or none to test all neighbours
 	Tests      []launch.PairTest
 	QPs, Depth int
+	MTU        int  // upper bound in bytes; 0: none
+	GPU        *int // see launch.OpenBody.LinkGPU
 	Rails      []string
 	Settings   map[string]string
+	Given      []string            // the settings that flags have set; they override those of the nodes
 	Notes      []string            // notes about the settings
 	Output     string              // results file
 	MinGBps    float64             // stored with the results, for their conclusion
@@ -45,12 +48,12 @@ func Link(ctx context.Context, s Setup, o LinkOptions) (out Outcome, err error) 
 		if err != nil {
 			return err
 		}
-		session, b, err := l.start(ctx, members, nodes, &bench.Request{Settings: o.Settings})
+		session, b, err := l.start(ctx, members, nodes, &bench.Request{Settings: o.Settings, Given: o.Given})
 		if err != nil {
 			return err
 		}
 		defer closeKeepingError(session, &err)
-		links := &bench.LinkTester{Bench: *b, QPs: o.QPs, Depth: o.Depth}
+		links := &bench.LinkTester{Bench: *b, QPs: o.QPs, Depth: o.Depth, MTU: o.MTU, GPU: o.GPU}
 		for _, t := range o.Tests {
 			links.MaxSize = max(links.MaxSize, t.Size)
 		}

@@ -46,22 +46,22 @@ func isRunnerError(err error) bool {
 func (l *launcher) launchDroppingFailed(
 	ctx context.Context, members []cluster.Member, minNodes int, req *bench.Request, do func(context.Context, *bench.Bench) error,
 ) ([]cluster.Member, error) {
-	runsNCCL := slices.Contains(req.Engines, record.NCCLEngine)
-	return l.retryDroppingFailed(ctx, members, minNodes, runsNCCL, func(members []cluster.Member, nodes []launch.Node) error {
+	return l.retryDroppingFailed(ctx, members, minNodes, req, func(members []cluster.Member, nodes []launch.Node) error {
 		return l.launchOnce(ctx, members, nodes, req, do)
 	})
 }
 
 // retryDroppingFailed calls attempt until it works with all members that are not at fault, and returns those. It is the one
 // place that blames a node for a failed launch. Nodes that no longer answer are dropped; a search decides about the others.
-// attempt may work more than once, with more members each time, and the last call counts.
+// attempt may work more than once, with more members each time, and the last call counts. req is nil if it moves no data.
 func (l *launcher) retryDroppingFailed(
-	ctx context.Context, members []cluster.Member, minNodes int, runsNCCL bool, attempt func([]cluster.Member, []launch.Node) error,
+	ctx context.Context, members []cluster.Member, minNodes int, req *bench.Request, attempt func([]cluster.Member, []launch.Node) error,
 ) ([]cluster.Member, error) {
 	if err := l.dropBlocked(members); err != nil {
 		return members, err
 	}
-	s := newSearch()
+	s, mtu := newSearch(), &mtuTest{launcher: l, like: req, outcomes: map[trialPair]trialOutcome{}}
+	runsNCCL := req != nil && slices.Contains(req.Engines, record.NCCLEngine)
 	for repeats := 0; ; {
 		members = l.remaining(members)
 		taking := without(members, s.absent())
@@ -82,14 +82,17 @@ func (l *launcher) retryDroppingFailed(
 			fmt.Fprintf(l.Errs, "that worked; adding %s back, to see whether the error returns\n", textfmt.Some(hostNames(back)))
 			continue
 		}
-		if !l.isStrict { // the time-outs of a few nodes that hang would cost all others their verdict
-			l.deadline = l.deadline.Add(time.Since(began))
-		}
+		l.excuse(time.Since(began))
 		if _, ofNode := launch.FailedNode(err); !ofNode || ctx.Err() != nil || errors.Is(err, launch.ErrBusy) {
 			return members, err
 		}
 		if pingErr := l.dropSilent(ctx, err.Error()); pingErr != nil {
 			return members, pingErr
+		}
+		if len(l.remaining(taking)) == len(taking) {
+			if mtuErr := mtu.dropFaultyEnds(ctx, err, taking); mtuErr != nil {
+				return members, mtuErr
+			}
 		}
 		switch named := launch.Suspicions(err); {
 		case len(l.remaining(taking)) < len(taking): // that explains the failure

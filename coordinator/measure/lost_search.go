@@ -20,7 +20,7 @@ const (
 // A search finds the nodes that make launches fail, while their workers answer. After an error, all suspects take part
 // again. Only if it returns are some left out. A launch that works costs a whole stage, so few of those are needed.
 //
-// A time-out or an error of NCCL names no peer, so busbw has to search. If the error returns, it leaves out the nodes
+// An error of NCCL names no peer, nor does a time-out unless TCP has stalled. If the error returns, it leaves out the nodes
 // that noticed it, until the stage works. Then it adds them all back. If the error returns again, it tries half of them
 // at a time. For example, if four nodes time out twice, the stage runs without the four, then with them, and after
 // another time-out with two of them.

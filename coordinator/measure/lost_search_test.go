@@ -25,7 +25,7 @@ func searchAmong(t *testing.T, nodes int, fault func(taking []int, nodes []launc
 	for i := range nodes {
 		numbers[simcluster.Host(i)] = i
 	}
-	_, err := l.retryDroppingFailed(t.Context(), l.members, 2, false, func(members []cluster.Member, nodes []launch.Node) error {
+	_, err := l.retryDroppingFailed(t.Context(), l.members, 2, nil, func(members []cluster.Member, nodes []launch.Node) error {
 		var taking []int
 		for _, m := range members {
 			taking = append(taking, numbers[m.Host])

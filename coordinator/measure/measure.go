@@ -24,6 +24,7 @@ import (
 
 // Cluster is the set of workers to measure on: a *launch.Client, or a *simcluster.Cluster in tests.
 type Cluster interface {
+	Reserve(context.Context, []cluster.Member) error // until Close
 	Launch(context.Context, []cluster.Member, launch.Spec) (launch.Running, error)
 	CheckNodes(ctx context.Context, members []cluster.Member, watch time.Duration, gbps float64,
 		done func(node string, err error)) ([]record.Finding, error)
@@ -34,6 +35,7 @@ type Cluster interface {
 	Ping(context.Context, []cluster.Member) []bool
 	Workers() []cluster.Member
 	LeftOut() []cluster.Member // by --nodelist or --exclude
+	LostHosts() []string       // whose worker has died, also before the command
 	Close() error
 }
 

@@ -141,7 +141,7 @@ type PairResult struct {
 	Table   *pairs.Table
 	Report  *pairs.Report // nil: no pair was measured
 	Results []record.Result
-	Lost    []record.Finding // nodes that were dropped
+	Lost    []record.Finding // nodes that were dropped, or lose packets
 	Stored  StoredFile
 	Profile *profile.Profile // with the limits for these nodes; nil if none was given
 }
@@ -161,6 +161,9 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 	err = s.withCluster(ctx, id, func(l *launcher) error {
 		members, err := o.selectMembers(l.members)
 		if err != nil {
+			return err
+		}
+		if err := l.reserve(ctx, members); err != nil {
 			return err
 		}
 		if l.members = members; o.Profile != nil {
@@ -191,8 +194,9 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 			err = fmt.Errorf("%w; the nodes may be on different fabrics or subnets (compare SM lid and GID prefix with ibv_devinfo -v), "+
 				"or busbw itself may be the cause: run busbw selftest on a node, or use --engine nccl", err)
 		}
-		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), p.lost, file.StoredFile, o.Profile}
-		return l.recordEnd(file, req.Verb, err, p.lost...)
+		lost := slices.Concat(p.lost, LossFindings(l.losses...))
+		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), lost, file.StoredFile, o.Profile}
+		return l.recordEnd(file, req.Verb, errors.Join(err, l.storeLosses(file)), p.lost...)
 	})
 	return out, err
 }
@@ -212,6 +216,7 @@ type pairRun struct {
 	devices       *deviceRun // nil: skip the device tests
 	deviceResults []record.Result
 	pairResults   []record.Result // of the last launch
+	caveats       []string        // what the last launch left out
 	table         *pairs.Table
 	report        *pairs.Report
 }
@@ -273,17 +278,20 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	if err != nil {
 		return err
 	}
+	tester.MatchLimits(p.limits)
 	fmt.Fprintf(p.Errs, "pairs of %s: %s; %s\n",
 		textfmt.Count(len(nodes), "node"), textfmt.Count(len(pairs.Rounds(len(nodes), rounds)), "round"), tester)
-	for _, warning := range tester.Warnings {
-		fmt.Fprintln(p.Errs, "busbw: warning:", warning)
-	}
+	p.announceTurns(tester, pairs.Rounds(len(nodes), rounds))
+	p.caveats = slices.Clone(tester.Warnings)
 	leaf, note := p.opts.Leaves.For(hosts)
 	if note != "" {
-		fmt.Fprintln(p.Errs, "busbw: warning:", note)
+		p.caveats = append(p.caveats, note)
 	}
 	if shortage := b.PortShortage(); shortage != "" {
-		fmt.Fprintln(p.Errs, "busbw: warning: not all ports are tested:", shortage)
+		p.caveats = append(p.caveats, "not all ports are tested: "+shortage)
+	}
+	for _, text := range p.caveats {
+		fmt.Fprintln(p.Errs, "busbw: warning:", text)
 	}
 	bar := newStatus(p.Errs, "pairs")
 	defer bar.Clear()
@@ -300,7 +308,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		},
 	}
 	if !p.isStrict {
-		test.ProbeTime = maxProbeTime
+		test.ProbeTime, test.FreeTurns = maxProbeTime, true
 	}
 	all, err := test.Measure(ctx)
 	if err != nil && !errors.Is(err, bench.ErrBudget) {

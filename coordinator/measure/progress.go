@@ -43,6 +43,7 @@ func nodeLines(nodes []launch.Node) (lines []string) {
 
 // start resets the progress for a launch. Before the first launch it prints the header.
 func (s *progress) start(nodes []launch.Node, facts []string, launch, cases int) {
+	s.bar.Clear()
 	if launch == 0 {
 		for _, f := range append(nodeLines(nodes), facts...) {
 			terminal.Notice(s.errs, f)
@@ -94,7 +95,7 @@ type status struct {
 
 func newStatus(errs io.Writer, what string) *status {
 	now := time.Now()
-	return &status{errs: errs, what: what, bar: terminal.NewBar(errs, 1, what), began: now, lastLine: now}
+	return &status{errs: errs, what: what, bar: terminal.NewBar(errs, 0, what), began: now, lastLine: now}
 }
 
 // Expect sets the total number of measurements.

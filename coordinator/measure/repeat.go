@@ -157,7 +157,6 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 			return err
 		}
 		if n == 0 {
-			r.progress.bar.Clear()
 			until := r.deadline.Format("2 Jan 15:04:05")
 			if r.forever {
 				until = "interrupted"
@@ -180,6 +179,7 @@ func (r *repeater) testsPairs() bool {
 
 // runRound measures every case once. The nodes' sensor readings are attached to the last result.
 func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.Case, order [][][2]int, n int) error {
+	defer r.progress.bar.Clear()
 	r.roundStart = time.Now()
 	var last *record.Result
 	keep := func(res record.Result) error {
@@ -247,7 +247,7 @@ func pairRequest(like *bench.Request, each time.Duration) *bench.Request {
 	return &req
 }
 
-// measurePairs measures disjoint pairs on every rail at once, first in one direction, then in the other.
+// measurePairs measures disjoint pairs on every rail, first in one direction, then in the other.
 func measurePairs(
 	ctx context.Context, b *bench.Bench, req *bench.Request, round [][2]int, bytes int64, keep func(record.Result) error,
 ) error {

@@ -66,9 +66,9 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r = &resultFile{StoredFile: StoredFile{Path: resume}, w: w, stored: stored, seen: map[string]bool{}}
+	r = &resultFile{StoredFile: StoredFile{Path: resume}, w: w, stored: record.WithoutIncidents(stored), seen: map[string]bool{}}
 	r.count(stored)
-	for _, k := range stored {
+	for _, k := range r.stored {
 		r.seen[launch.ResultKey(k)] = k.Error == ""
 	}
 	return r, nil

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,6 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -56,6 +56,9 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	}
 	s.printNotes(o.Request.Notes)
 	err = s.withCluster(ctx, id, func(l *launcher) error {
+		if err := l.reserve(ctx, l.members); err != nil {
+			return err
+		}
 		l.adoptDefaults(ctx, o.Request)
 		w, err := o.planWorkload(ctx, l, file)
 		if err != nil {
@@ -68,7 +71,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		defer func() { show.bar.Clear() }()
 		if o.Repeat > 0 {
 			out, err = l.repeat(ctx, w, o.Repeat, file, show)
-			return err
+			return cmp.Or(err, l.storeLosses(file))
 		}
 		out.Results = file.stored
 		defer func() { out.Results = record.WithoutRetried(out.Results) }()
@@ -77,7 +80,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 			got, err = l.measureLaunch(ctx, w, number, file, show)
 			out.Results = append(out.Results, got...)
 		}
-		return err
+		return cmp.Or(err, l.storeLosses(file))
 	})
 	out.Results, out.Stored, out.Incidents = file.withNetwork(out.Results), file.StoredFile, file.incidents
 	return out, err
@@ -90,8 +93,10 @@ type workload struct {
 	cases []bench.Case
 	notes []string // what is skipped, and why
 
+	unproven bool // in a sweep: no launch of it has worked, so a hang in the first case ends the launch
+
 	minGBps float64
-	skipped []string           // notes of every result, on what the user asked for in vain
+	skipped string             // the scopes that the user asked for in vain, and why
 	omitted []ncclenv.Variable // left out of new records, because the resumed ones lack them
 }
 
@@ -105,7 +110,11 @@ func newWorkload(req *bench.Request, nodes []launch.Node) (workload, error) {
 
 // withTask adds to a result what its run was asked for, so that a reader of the file comes to the same conclusion.
 func (w workload) withTask(r record.Result) record.Result {
-	r.Minimum, r.Notes = w.minGBps, append(slices.Clip(r.Notes), w.skipped...)
+	r.Minimum = w.minGBps
+	if w.skipped != "" {
+		r.Notes = append(slices.Clip(r.Notes), "skipped scope "+w.skipped)
+		r.Gaps = r.Gaps.With(record.Gaps{record.GapScopes: w.skipped})
+	}
 	return r
 }
 
@@ -123,6 +132,10 @@ func (o RunOptions) planWorkload(ctx context.Context, l *launcher, file *resultF
 		l.known.Restore(file.stored)
 		req.MaxPorts = bench.PortsPerRank(file.stored) // earlier releases used one port per rank
 	}
+	skipped := o.fitScopes(nodes)
+	if err := l.fitSizes(ctx, nodes, unfinished(file.stored), req); err != nil {
+		return w, err
+	}
 	l.fitDtypes(ctx, nodes, req)
 	req.SkipDuplicateScope = true
 	w, err = newWorkload(req, nodes)
@@ -130,10 +143,7 @@ func (o RunOptions) planWorkload(ctx context.Context, l *launcher, file *resultF
 		req.SkipDuplicateScope = false // an older release began this run
 		w, err = newWorkload(req, nodes)
 	}
-	w.omitted, w.minGBps = missingSettings(file.stored), o.MinGBps
-	if scopes := req.SkippedScopes(nodes); o.NamesScopes && len(scopes) > 0 {
-		w.skipped = []string{conclusion.SkippedScopeNote + strings.Join(scopes, " and ") + ", in which these nodes have no two ranks"}
-	}
+	w.omitted, w.minGBps, w.skipped = missingSettings(file.stored), o.MinGBps, skipped
 	if err != nil || o.Repeat > 0 {
 		return w, err
 	}
@@ -142,6 +152,28 @@ func (o RunOptions) planWorkload(ctx context.Context, l *launcher, file *resultF
 		return w, resumeError(file.Path, err)
 	}
 	return w, nil
+}
+
+// unfinished returns the stored results if their run has planned more, and otherwise nil.
+func unfinished(stored []record.Result) []record.Result {
+	if len(stored) > 0 && stored[0].Planned > len(stored) {
+		return stored
+	}
+	return nil
+}
+
+// fitScopes leaves out the default scopes that nodes with unequal numbers of ranks do not have. It returns the scopes that the user
+// will miss, and why.
+func (o RunOptions) fitScopes(nodes []launch.Node) string {
+	unequal := slices.ContainsFunc(nodes, func(n launch.Node) bool { return n.Ranks != nodes[0].Ranks })
+	if unequal && !o.NamesScopes {
+		o.Request.Scopes = []string{record.GlobalScope}
+		return "intra and cross, which need the same number of ranks on every node: " + launch.DescribeRanks(nodes)
+	}
+	if scopes := o.Request.SkippedScopes(nodes); o.NamesScopes && len(scopes) > 0 {
+		return strings.Join(scopes, " and ") + ", in which these nodes have no two ranks"
+	}
+	return ""
 }
 
 // fitDtypes leaves the 8-bit floats out of -d all on NCCL, in all requests, if a node's GPUs or one of the libraries
@@ -197,7 +229,9 @@ func (l *launcher) measureLaunch(
 					continue
 				}
 				res, err := b.Measure(ctx, c)
-				mayGoOn := c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures
+				err = markHang(&res, err)
+				hopeless := w.unproven && len(got) == 0 && isHang(err)
+				mayGoOn := c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures && !hopeless
 				lost = err != nil && mayGoOn && !l.lostWorker(ctx, err)
 				if lost {
 					res.Error, res.Seconds = err.Error(), nil

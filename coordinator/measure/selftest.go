@@ -29,6 +29,9 @@ func Selftest(ctx context.Context, s Setup, o SelftestOptions) *selftest.Report 
 	report := &selftest.Report{ID: NewID(), Source: s.Source, Began: time.Now()}
 	s.printNotes(o.Default.Notes)
 	report.Ended = s.withCluster(ctx, report.ID, func(l *launcher) error {
+		if err := l.reserve(ctx, l.members); err != nil {
+			return err
+		}
 		if c, ok := l.Cluster.(interface{ Secret() cluster.Secret }); ok {
 			report.Secret = c.Secret()
 		}

@@ -11,22 +11,39 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/selftest"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
 // tryNCCL runs NCCL without any workaround, so that it is a control for busbw's own layers. If it fails, it runs again
-// with the variables that avoid their failures.
+// with the variables that avoid their failures, and then also without peer access, which may fail only for NCCL.
 func (t *trial) tryNCCL(ctx context.Context) (verdict, error) {
 	variables := slices.DeleteFunc(slices.Clone(t.outcome.With), func(w string) bool { return strings.HasPrefix(w, "--") })
 	t.avoid, t.outcome.With = nil, nil
 	v, failure := t.runNCCL(ctx, nil)
-	if _, untried := errors.AsType[untriedError](failure); failure == nil || untried || len(variables) == 0 || ctx.Err() != nil {
+	if _, untried := errors.AsType[untriedError](failure); failure == nil || untried {
 		return v, failure
 	}
-	if _, err := t.runNCCL(ctx, variables); err == nil {
-		t.outcome.Avoid, t.outcome.Shown = strings.Join(variables, " "), nil
+	if len(variables) > 0 && t.curesNCCL(ctx, variables) {
+		return v, failure
+	}
+	mayUsePeers := t.ranks() > 1 && !slices.Contains(variables, string(noPeerAccess))
+	if mayUsePeers && t.curesNCCL(ctx, append(variables, string(noPeerAccess))) {
+		t.outcome.Path = selftest.PeerCopies
 	}
 	return v, failure
+}
+
+// curesNCCL reports whether NCCL passes with the variables, and if so records them in the outcome.
+func (t *trial) curesNCCL(ctx context.Context, variables []string) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+	_, err := t.runNCCL(ctx, variables)
+	if err == nil {
+		t.outcome.Avoid, t.outcome.Shown = strings.Join(variables, " "), nil
+	}
+	return err == nil
 }
 
 func (t *trial) runNCCL(ctx context.Context, variables []string) (v verdict, err error) {
@@ -64,9 +81,10 @@ func (t *trial) measureNCCL(ctx context.Context, b *bench.Bench, req *bench.Requ
 	if _, err := t.measureCases(ctx, b, req); err != nil {
 		return verdict{}, err
 	}
-	transports := t.lastResult().Effective[record.NCCLTransports]
-	t.outcome.Shown = selftest.ShownBy(transports)
-	if t.expectsRDMA() && strings.Contains(transports, selftest.NCCLSockets) {
+	path := ncclpath.Of(t.lastResult().Effective)
+	t.outcome.Shown = selftest.ShownBy(path)
+	if t.expectsRDMA() && path.Sockets {
+		transports := t.lastResult().Effective[record.NCCLTransports]
 		return verdict{}, fmt.Errorf("NCCL used TCP, although queue pairs work: %s; its log is in the archive", transports)
 	}
 	return passed("%s on %s", t.nodes[0].Versions[record.ItemNCCL], textfmt.Count(t.ranks(), "GPU")), nil

@@ -40,7 +40,7 @@ type sweep struct {
 	opts        SweepOptions
 	workloads   []workload      // one per variant
 	launchTimes []time.Duration // wall-clock time of each launch so far
-	failures    map[int]int     // number of failed launches, by variant
+	failures    map[int]int     // number of failed launches, by file
 	aaLimit     int             // number of A/A launches that fit the budget
 	bar         *terminal.Bar
 	noted       bool // compare.NativeSweepNote was printed
@@ -78,6 +78,9 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 			s.Dir, textfmt.ShellQuote(s.Dir))}
 	}
 	err = setup.withCluster(ctx, s.Manifest.Run, func(l *launcher) error {
+		if err := l.reserve(ctx, l.members); err != nil {
+			return err
+		}
 		s.launcher = l
 		if err := cmp.Or(s.adaptToNodes(ctx), ctx.Err()); err != nil {
 			return err
@@ -154,6 +157,9 @@ func (s *sweep) prepare(ctx context.Context) error {
 	var stored []record.Result
 	for _, f := range s.files {
 		stored = append(stored, f.results...)
+	}
+	if err := s.fitSizes(ctx, nodes, stored, s.opts.Requests...); err != nil {
+		return err
 	}
 	s.fitDtypes(ctx, nodes, s.opts.Requests...)
 	for i, req := range s.opts.Requests {
@@ -258,7 +264,7 @@ func (s *sweep) runLaunches(ctx context.Context, began time.Time) error {
 			fmt.Fprintf(s.Errs, "busbw: note: the budget of %s is used up; continue with --resume %s\n", b, textfmt.ShellQuote(s.Dir))
 			return nil
 		}
-		if x.launch >= s.Manifest.AALaunches+s.Manifest.Launches*len(s.Manifest.Variants) || s.failures[x.variant] >= maxFailedLaunches {
+		if x.launch >= s.Manifest.AALaunches+s.Manifest.Launches*len(s.Manifest.Variants) || s.failures[x.file] >= maxFailedLaunches {
 			continue // cut by the budget, or the variant failed twice
 		}
 		if err := s.runLaunch(ctx, x, len(slots)-i); err != nil {
@@ -309,6 +315,12 @@ func (s *sweep) fitBudget(began time.Time, next sweepLaunch) error {
 
 func roundDuration(d time.Duration) time.Duration { return d.Round(100 * time.Millisecond) }
 
+// hasSoundLaunch reports whether some launch among results has no error.
+func hasSoundLaunch(results []record.Result) bool {
+	failed := failedLaunches(results)
+	return slices.ContainsFunc(results, func(r record.Result) bool { return !failed[r.Launch] })
+}
+
 // runLaunch runs one launch and stores all of its results or none.
 func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 	w, name := s.workloads[x.variant], s.Manifest.Variants[x.variant].Name
@@ -323,31 +335,42 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		own = slices.Concat(own, s.files[len(s.files)-1].results) // the A/A launches use the baseline
 	}
 	s.known.Restore(own) // keep auto's choices for this variant, not those of the previous one
+	w.unproven = !hasSoundLaunch(own)
 	file := s.files[x.file]
 	kept := file.partOf(x.launch)
 	got, err := s.launcher.measureLaunch(ctx, w, x.launch, kept, quiet)
+	s.launcher.moveLossesTo(got)
 	if err != nil {
 		lost := s.lostWorker(ctx, err)
+		mayBeCured := w.unproven && isHang(err) // by one of the settings
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case lost:
 			return fmt.Errorf("launch %d: %w; no setting caused this; when all workers are back and free, "+
 				"continue with busbw sweep --resume %s", x.launch, err, textfmt.ShellQuote(s.Dir))
-		case x.variant == 0 || len(kept)+len(got) > len(w.cases):
+		case x.variant == 0 && !mayBeCured || len(kept)+len(got) > len(w.cases):
 			return fmt.Errorf("%s, launch %d: %w", name, x.launch, err)
 		}
-		if s.failures[x.variant]++; s.failures[x.variant] < maxFailedLaunches {
+		s.failures[x.file]++
+		if s.failures[x.file] < maxFailedLaunches || x.file != x.variant {
 			fmt.Fprintf(s.Errs, "busbw: note: %s failed: %v\n", name, err)
 		} else {
 			fmt.Fprintf(s.Errs, "busbw: note: %s failed twice and is not launched again\n", name)
 		}
-		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(kept)+len(got):], err) {
+		inGPU := w.req.OnNCCL() || errors.Is(err, ErrHungInP2P)
+		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(kept)+len(got):], inGPU, err) {
+			if isHang(err) {
+				r.ErrorKind = record.ErrorHang
+			}
 			got = append(got, omitDefaults(r, w.omitted))
 		}
 	}
 	if len(got) > 0 && got[0].InGPU() { // the first node may have had no GPU on its PCI bus, as in some virtual machines
 		s.noteNativeOnGPUs()
+	}
+	if isHang(err) { // its time says nothing about the other launches
+		return file.add(x.launch, got)
 	}
 	s.launchTimes = append(s.launchTimes, time.Since(start))
 	if err := file.add(x.launch, got); err != nil {

@@ -215,7 +215,7 @@ func (s *SweepResult) Launches() (done, planned int) {
 
 // Unfinished says how many launches are stored, if --resume would add some that no budget has cut. Otherwise it returns "".
 func (s *SweepResult) Unfinished() string {
-	waits := func(x sweepLaunch) bool { return s.files[x.variant].failedLaunches() < maxFailedLaunches }
+	waits := func(x sweepLaunch) bool { return len(failedLaunches(s.files[x.file].results)) < maxFailedLaunches }
 	if s.Manifest.Budget != "" || !slices.ContainsFunc(s.missingLaunches(), waits) {
 		return ""
 	}
@@ -226,14 +226,15 @@ func (s *SweepResult) Unfinished() string {
 // maxFailedLaunches is the number of failures after which a command does not launch a variant again.
 const maxFailedLaunches = 2
 
-func (t *variantFile) failedLaunches() int {
+// failedLaunches returns the numbers of the launches that have an error.
+func failedLaunches(results []record.Result) map[int]bool {
 	failed := map[int]bool{}
-	for _, r := range t.results {
+	for _, r := range results {
 		if r.Error != "" {
 			failed[r.Launch] = true
 		}
 	}
-	return len(failed)
+	return failed
 }
 
 // Compare compares the variants, and judges the advice that follows. It returns nil if the baseline has no results.

@@ -230,6 +230,7 @@ func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration
 	if ctx.Err() != nil {
 		return 0, nil
 	}
+	w.moveLossesTo(got)
 	jobStarted := false
 	for i, s := range w.States(ctx, t.members) {
 		if s == nil {
@@ -302,7 +303,7 @@ func (o WatchOptions) tooShort(nodes, earlier int, interval time.Duration) strin
 		(time.Duration(missing)*interval + time.Second - 1).Truncate(time.Second), flag)
 }
 
-// measureRound measures disjoint pairs on every rail at once, in one direction and then in the other.
+// measureRound measures disjoint pairs on every rail, in one direction and then in the other.
 func (w *watcher) measureRound(ctx context.Context, b *bench.Bench, round [][2]int) (results []record.Result, err error) {
 	tester, err := bench.NewPairTester(ctx, b, w.req, w.opts.Bytes)
 	if err != nil {

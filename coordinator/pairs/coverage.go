@@ -19,7 +19,7 @@ func (t *Table) Untested() (gaps []string) {
 	neverSend, neverReceive := t.untestedDirections()
 	add("sending from ", neverSend)
 	add("receiving on ", neverReceive)
-	return gaps
+	return append(gaps, t.untestedPorts()...)
 }
 
 // untestedRails names each rail that a measured node lacks, and most nodes have.

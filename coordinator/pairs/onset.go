@@ -22,8 +22,8 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 		direction  Direction
 	}
 	type course struct {
-		best     float64
-		partners []int // with which it has been slow since it was last fast
+		best     [numSides]float64 // a port that always sends slowly has not slowed down
+		partners []int             // with which it has been slow since it was last fast
 	}
 	onPath := map[string]bool{}  // a port that slows down in the last round looks like a slow path
 	slow := map[string]float64{} // by node: the threshold by which it is slow with some partners, however small the loss
@@ -37,12 +37,13 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 	}
 	courses := map[port]course{}
 	for _, s := range t.Bandwidth {
-		for _, ends := range [][2]int{{s.A, s.B}, {s.B, s.A}} {
+		for end, ends := range [][2]int{{s.A, s.B}, {s.B, s.A}} {
 			at, partner := port{ends[0], s.Rail, s.Direction}, ends[1]
+			_, _, side := t.splitUnit(t.units(s)[end])
 			c := courses[at]
-			threshold := slow[t.Nodes[at.node]]
-			if hasCrossed := s.Value < threshold && c.best >= threshold; s.Value >= onsetShare*c.best && !hasCrossed {
-				c = course{best: max(c.best, s.Value)}
+			threshold, best := slow[t.Nodes[at.node]], c.best[side]
+			if hasCrossed := s.Value < threshold && best >= threshold; s.Value >= onsetShare*best && !hasCrossed {
+				c.best[side], c.partners = max(best, s.Value), nil
 			} else if !slices.Contains(c.partners, partner) {
 				c.partners = append(c.partners, partner)
 			}

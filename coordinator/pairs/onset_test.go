@@ -16,3 +16,14 @@ func TestPortsThatSlowedMidway(t *testing.T) {
 	path := Report{Culprits: []Culprit{{Kind: Path, Nodes: []string{"n0", "n2"}}, {Kind: Port, Nodes: []string{"n0"}}}}
 	expectByRule(t, "the end of a path that was fast before", "[n0]", slowed(path, "0-1=100 0-2=50"))
 }
+
+func TestSlowSenderHasNotSlowedDown(t *testing.T) {
+	for first, want := range map[float64]int{24: 0, 48: 1} {
+		table := &Table{Nodes: []string{"a", "b", "c"}, Rails: 1, Bandwidth: []Sample{
+			{A: 0, B: 1, Value: first}, {A: 1, B: 0, Value: 48}, {A: 0, B: 2, Value: 24}, {A: 0, B: 1, Value: 24},
+		}}
+		if got := (&Report{}).SlowedMidway(table); len(got) != want {
+			t.Errorf("a sends at %g GB/s, then at 24: %v slowed down, expected %d nodes", first, got, want)
+		}
+	}
+}

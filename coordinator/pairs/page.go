@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
 )
 
 // maxInSummary is the number of culprits that the heading of a matrix names.
@@ -50,6 +51,8 @@ func (r *Report) summary(t *Table, culprits []Culprit) string {
 		return strings.Join(clauses, "; ")
 	case r.Sharing != nil && len(r.Good) == len(t.Nodes):
 		return "No node is slow; " + r.Sharing.Summary()
+	case len(r.lackingPorts()) > 0:
+		return "Too few ports on " + textfmt.Some(r.lackingPorts())
 	case r.Found():
 		return "Nothing is slow in one direction; see the bidirectional test"
 	case r.Verdict() == record.Pass, len(r.Culprits) == 0 && len(r.Good) == len(t.Nodes):

@@ -90,7 +90,7 @@ type Report struct {
 	Notes      []string  `json:"notes,omitempty"`
 
 	Sharing *Sharing         `json:"oversubscription,omitempty"` // nil unless pairs are faster alone than together
-	Fabric  []record.Finding `json:"fabric,omitempty"`           // findings about the whole set that flag no part
+	Fabric  []record.Finding `json:"fabric,omitempty"`           // findings without a slow part: about the whole set, or a port count
 	Open    *OpenPairs       `json:"-"`                          // nil if there are none
 
 	partial bool   // some ports were measured only under contention, or with conflicting results

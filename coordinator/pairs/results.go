@@ -56,9 +56,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 		case len(r.RankP50) != 2*len(r.Pairs):
 			continue
 		}
-		if r.Verbs != nil && len(r.Hosts) > 0 && len(r.Verbs.Rails)%len(r.Hosts) == 0 {
-			t.ports, t.substitutes = r.Verbs.Rails, t.substitutesOf(&r)
-		}
+		t.adoptPorts(&r)
 		if r.Root != nil && r.Limit != nil && r.Limit.Name == record.LineRateLimit && !t.OneMachine {
 			t.LineGBps = min(cmp.Or(t.LineGBps, r.Limit.GBps), r.Limit.GBps) // fewer pairs can share a higher limit
 		}
@@ -118,11 +116,16 @@ type TestKind struct {
 	Link     string
 	Memory   string
 	Engine   string
+	// OneRankPerPort means that ranks share ports, and one used each at a time. Before 0.9 they divided its bandwidth.
+	OneRankPerPort bool
 }
 
 // KindOfResult returns the kind of one pair test.
 func KindOfResult(r record.Result) TestKind {
-	return TestKind{Streamed: r.Op == naming.WriteBandwidth, Link: r.Link, Memory: r.Memory, Engine: r.Engine}
+	return TestKind{
+		Streamed: r.Op == naming.WriteBandwidth, Link: r.Link, Memory: r.Memory, Engine: r.Engine,
+		OneRankPerPort: r.PairPorts != nil && r.PairPorts.Shared,
+	}
 }
 
 // KindOf returns the kind of the tests that FromResults takes its bandwidths from: that of the last launch's rounds.
@@ -259,6 +262,16 @@ func PortNames(results []record.Result) map[string][]string {
 		}
 	}
 	return ports
+}
+
+// QueuePairs returns the queue pairs per connection of the pair tests, or 0 if the results state none.
+func QueuePairs(results []record.Result) (n int) {
+	for i := range results {
+		if r := &results[i]; r.Scope == Scope && r.Verbs != nil {
+			n = max(n, r.Verbs.QPs)
+		}
+	}
+	return n
 }
 
 // MessageBytes returns the message size of the pair bandwidth tests.

@@ -208,7 +208,7 @@ func TestPairsThatWereRepeatedInHostMemory(t *testing.T) {
 		gpuPairResult(7, func(r *record.Result) { r.Memory = "rocm" }),
 		gpuPairResult(8, host, func(r *record.Result) { r.Pairs, r.RankP50 = slices.Repeat(r.Pairs, 2), slices.Repeat(r.RankP50, 2) }),
 	}
-	expectByRule(t, "the first bandwidth sets the kind", "{true verbs cuda native}", KindOf(results))
+	expectByRule(t, "the first bandwidth sets the kind", "{true verbs cuda native false}", KindOf(results))
 	expectByRule(t, "valid repeats", "[0>1/0=4! 0>1/0=8 0>1/0=8]", sampleNotation(InHostMemory(results)))
 	expectByRule(t, "rounds in host memory are not repeats", "[]", InHostMemory(results[3:]))
 }

@@ -56,6 +56,10 @@ func (c *contention) sharing(expected float64) *Sharing {
 
 func (c *contention) describeGroups(s *Sharing) {
 	s.Ratio = 0
+	portsPerRail := 1.0
+	if c.t.Ports() < c.t.Rails { // rails that take turns fill the same uplink
+		portsPerRail = float64(c.t.Ports()) / float64(c.t.Rails)
+	}
 	for i, members := range c.groups.members {
 		var g Group
 		if c.groups.leaves {
@@ -65,7 +69,7 @@ func (c *contention) describeGroups(s *Sharing) {
 			g.Nodes = append(g.Nodes, c.t.Nodes[n])
 		}
 		for rail, ports := range c.groups.capacity[i] {
-			g.UplinkGBps += ports * c.rate[OneWay]
+			g.UplinkGBps += ports * c.rate[OneWay] * portsPerRail
 			if c.groups.full[i][rail] {
 				g.Ratio = max(g.Ratio, float64(min(len(members), len(c.t.Nodes)-len(members)))/ports)
 			}
@@ -184,6 +188,7 @@ func (t *Table) judgeFabric(l Limits) (r *Report) {
 		}
 	}
 	t.warnFarBelowLineRate(r)
+	t.flagFewerPorts(r)
 	return r
 }
 
@@ -204,7 +209,7 @@ func (c *contention) withholdUnjudged(r *Report, view *Table) {
 	}
 }
 
-// railsPerPort returns the most rails of a node that used one port in the first test, as they may with more GPUs than ports.
+// railsPerPort returns the most rails of a node that used one port in the first test, as they did before 0.9.
 func (t *Table) railsPerPort() int {
 	most, users := 1, map[string]int{}
 	for _, s := range t.Bandwidth {

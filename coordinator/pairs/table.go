@@ -67,6 +67,7 @@ type Table struct {
 	CorruptLine int         // line at which a GPU test reported wrong data; 0 if none did
 
 	ports       []string            // descriptions of the RDMA ports, by node and then rail; nil if unknown
+	portCounts  record.PairPorts    // zero if unknown
 	substitutes []record.Substitute // rails that were not measured
 	streamed    bool                // see TestKind.Streamed
 	uncontended bool                // the samples that a shared link may have slowed are left out, so they show no groups

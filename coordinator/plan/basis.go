@@ -36,7 +36,7 @@ func (d *Design) describe(described bool) []record.ModelFact {
 	switch {
 	case d.like != nil:
 		add("engine", "NCCL, modelled and fitted to "+d.like.source())
-		add("fitted", d.like.parameters())
+		facts = append(facts, d.like.constantFacts()...)
 		add("assumed", d.like.assumed...)
 		if d.like.lineRates == nil && d.links == nil {
 			add("assumed", "a result is faster than the stated links allow, so their rates do not bound the predictions")
@@ -49,6 +49,14 @@ func (d *Design) describe(described bool) []record.ModelFact {
 		if m.Measured.onePath {
 			add("note", "a log over all ranks cannot separate NVLink from the network, so both are modelled as one path; "+
 				"a few nodes can reach a higher busbw than the network delivers to many")
+		}
+		if m.Measured.networkOnly {
+			add("assumed", "the network takes all the time of a run over all ranks; to separate the links in a node from it, "+
+				"measure with --scope intra,cross,global")
+		}
+		if m.Measured.earlierTrees && m.throughAllRanks {
+			add("note", "tree is predicted as an earlier release measured it, through all ranks; "+
+				"this release's tree of nodes sends less between nodes, so measure it again")
 		}
 		add("paths", m.Measured.links...)
 		add("fabric", m.fabricBeyond(m.Measured.Nodes, described))
@@ -91,7 +99,7 @@ func (r *Report) Caveats() (all []string) {
 			facts = append(facts, caveatsOf(s.Predictions, math.MaxInt)...)
 		}
 		for _, f := range facts {
-			if slices.Contains([]string{"assumed", "fabric", "placement", "skipped", "note", "*"}, f.Label) {
+			if slices.Contains([]string{assumedLabel, unknownLabel, "fabric", "placement", "skipped", "note", "*"}, f.Label) {
 				all = append(all, shownName(d.Name)+": "+strings.TrimPrefix(f.Label+": ", "*: ")+f.Text)
 			}
 		}

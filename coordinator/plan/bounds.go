@@ -49,7 +49,7 @@ func (e evidence) beyond(links *ncclmodel.System) string {
 				textfmt.Count(p.Nodes, "node"), rateText(c.busbw(p.Seconds)), rateText(c.busbw(least)))
 		}
 	}
-	if got, most := e.pairs.gbps.Low*float64(e.pairs.rails), links.NICGBps*float64(links.NICs); got > most {
+	if got, most := e.pairs.gbps.Low*float64(e.pairs.ports), links.NICGBps*float64(links.NICs); got > most {
 		return fmt.Sprintf("the ports of a node reached %s GB/s, but the limit is %s", rateText(got), rateText(most))
 	}
 	return ""

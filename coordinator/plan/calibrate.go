@@ -25,10 +25,14 @@ type Measured struct {
 	errorFactors       map[string]Range  // range of measured/predicted time, by caseName
 	times              map[caseKey]Range // measured seconds
 	onePath            bool              // the network is known only from logs over all ranks, which mix it with NVLink
-	onDevices          bool              // results had the piece sizes of GPUs
-	noise              float64           // median relative half-width of the confidence intervals
-	links              []string          // paths that come from other tests than collectives
-	Skipped            []string          // results that could not be used, and why
+	networkOnly        bool              // the path between nodes includes the time within them
+	earlierTrees       bool              // see hasOnlyEarlierTrees
+	nics               int               // that the ranks of a measured node had
+	corrections        corrections
+	onDevices          bool     // results had the piece sizes of GPUs
+	noise              float64  // median relative half-width of the confidence intervals
+	links              []string // paths that come from other tests than collectives
+	Skipped            []string // results that could not be used, and why
 }
 
 // Fit is the model of a path for one algorithm and number of ranks.
@@ -58,18 +62,79 @@ type timedPoint struct {
 	point point
 }
 
+func (t *timedPoint) key() caseKey {
+	k := caseKey{caseName(t.point.op, t.point.algorithm), t.Nodes, t.Ranks, t.Bytes}
+	switch t.path {
+	case record.IntraScope:
+		k.nodes = 1
+	case record.CrossScope:
+		k.nodes = t.Ranks
+	}
+	return k
+}
+
 // ErrNoMeasurements means that no result can be used for calibration.
 var ErrNoMeasurements = errors.New("nothing to calibrate from")
 
 // Calibrate returns a machine whose paths are fitted to results. layout describes the cluster to predict for; if it
 // is nil, the measured one is used.
 func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
+	return calibrate(results, layout, layout)
+}
+
+// calibrate is Calibrate for a layout that may be another than described, the description of the measured cluster.
+func calibrate(results []record.Result, layout, described *Cluster) (*Machine, error) {
 	m := &Measured{minBytes: map[string]int64{}, maxBytes: map[string]int64{}, errorFactors: map[string]Range{}, times: map[caseKey]Range{}}
-	perNode := 1
-	paths := map[string][]point{}
-	var figures []record.Measurement
+	timed, perNode := m.collect(results)
+	pairs := pairTestsOf(results)
+	if len(timed) == 0 {
+		perNode = max(1, pairs.rails)
+	}
+	nics := measuredNICs(results, described, perNode)
+	m.nics = cmp.Or(nics, perNode)
+	m.earlierTrees = m.hasOnlyEarlierTrees(timed)
+	paths := m.pointsByPath(timed, pairs)
+	if len(paths) == 0 && !pairs.gbps.isSet() {
+		return nil, fmt.Errorf("%w: no valid, timed result with a known algorithm, and no pair test%s",
+			ErrNoMeasurements, strings.Join(append([]string{""}, m.Skipped...), "; skipped: "))
+	}
+	measured := Cluster{Nodes: max(1, m.Nodes), GPUs: perNode}
+	measured.Chunk, measured.Channels = commonSettings(timed)
+	c, err := layoutOrMeasured(layout, measured, results)
+	if err != nil {
+		return nil, err
+	}
+	hasMeasuredNodes := c.GPUs == perNode && (described == nil || c.NICs == described.NICs)
+	if hasMeasuredNodes && m.nics < perNode {
+		c.NICs = m.nics
+	}
+	if pairs.gbps.isSet() {
+		if err := m.describeLinks(c, pairs, paths); err != nil {
+			return nil, err
+		}
+	}
+	m.onePath = len(paths[record.GlobalScope]) > 0
+	if knowsIntra := len(paths[record.IntraScope]) > 0 || c.NVLink.GBps.isSet(); !knowsIntra && !m.onePath {
+		m.networkOnly = slices.ContainsFunc(timed, func(t timedPoint) bool { return usesBothPaths(&t.Result) })
+	}
+	for _, path := range []string{record.IntraScope, record.CrossScope, record.GlobalScope} {
+		if err := m.fit(path, paths[path]); err != nil {
+			return nil, err
+		}
+	}
+	machine := c.Described()
+	machine.Measured = m
+	machine.oneRail = layout == nil && nics == 0
+	machine.throughAllRanks = m.earlierTrees && c.NICs == 1
+	machine.recordTimes(timed)
+	machine.recordErrors(timed)
+	return machine, nil
+}
+
+// collect returns the usable measurements and the most ranks that a node had, and records what they cover.
+func (m *Measured) collect(results []record.Result) (timed []timedPoint, perNode int) {
+	perNode = 1
 	var noise []float64
-	var timed []timedPoint
 	for _, f := range record.Measurements(typicalGroups(results)) {
 		if f.Scope == record.PairScope || f.Scope == record.DeviceScope {
 			continue
@@ -79,7 +144,6 @@ func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
 			m.skip(err.Error())
 			continue
 		}
-		figures = append(figures, f)
 		noise = append(noise, uncertainty(&f))
 		m.Ranks, m.Nodes = max(m.Ranks, f.Ranks), max(m.Nodes, f.Nodes)
 		if path == record.IntraScope {
@@ -94,50 +158,68 @@ func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
 			m.minBytes[k] = p.bytes
 		}
 		m.maxBytes[k] = max(m.maxBytes[k], p.bytes)
-		if path != record.GlobalScope || f.IsImported() {
-			paths[path] = append(paths[path], p)
+	}
+	if len(noise) > 0 {
+		m.noise = stats.Median(noise)
+	}
+	return timed, perNode
+}
+
+// pointsByPath returns the points that each path is fitted to. Results over all ranks mix two paths, so they are used only if
+// nothing else shows the network.
+func (m *Measured) pointsByPath(timed []timedPoint, pairs pairTests) map[string][]point {
+	paths := map[string][]point{}
+	for _, t := range timed {
+		if t.path == record.CrossScope {
+			t.point.sharing = m.groupsPerNIC(&t.Result)
+		}
+		if t.path != record.GlobalScope || t.IsImported() {
+			paths[t.path] = append(paths[t.path], t.point)
 		}
 	}
-	pairs := pairTestsOf(results)
-	if len(paths) == 0 && !pairs.gbps.isSet() {
-		return nil, fmt.Errorf("%w: no valid, timed result of scope intra or cross with a known algorithm, and no pair test%s",
-			ErrNoMeasurements, strings.Join(append([]string{""}, m.Skipped...), "; skipped: "))
+	if len(paths[record.CrossScope]) == 0 && !pairs.gbps.isSet() {
+		if points := m.networkPoints(timed); len(points) > 0 {
+			paths[record.CrossScope], m.networkOnly = points, true
+		}
 	}
 	if len(paths[record.CrossScope]) > 0 {
 		delete(paths, record.GlobalScope)
 	}
-	if len(noise) > 0 {
-		m.noise = stats.Median(noise)
-	} else {
-		perNode = pairs.rails
-	}
-	c, err := layoutOrMeasured(layout, Cluster{Nodes: max(1, m.Nodes), GPUs: perNode}, results)
-	if err != nil {
-		return nil, err
-	}
-	if pairs.gbps.isSet() {
-		if err := m.describeLinks(c, pairs, paths); err != nil {
-			return nil, err
-		}
-	}
-	m.onePath = len(paths[record.GlobalScope]) > 0
-	for _, path := range []string{record.IntraScope, record.CrossScope, record.GlobalScope} {
-		if err := m.fit(path, paths[path]); err != nil {
-			return nil, err
-		}
-	}
-	machine := c.Described()
-	machine.Measured = m
-	if layout == nil {
-		machine.maxRails = measuredNICs(results)
-	}
+	return paths
+}
+
+// networkPoints returns the native results over all ranks as points of the path between nodes.
+func (m *Measured) networkPoints(timed []timedPoint) (points []point) {
 	for _, t := range timed {
-		if !machine.hasOtherSchedule(&t.Result, &t.point) {
-			m.recordTime(t.Measurement, t.path, &t.point)
+		if !usesBothPaths(&t.Result) {
+			continue
 		}
+		on := (&Machine{Measured: m}).machineOf(&t)
+		if on == nil {
+			m.skip("results of nodes with different numbers of ranks")
+			continue
+		}
+		p := t.point
+		p.ranks, p.placement = on.Nodes, on.place(t.Ranks, on.NICs)
+		p.params.Nodes, p.params.Rails = p.placement.node, on.rails(on.Nodes)
+		if err := p.cut(); err != nil {
+			m.skip(err.Error())
+			continue
+		}
+		points = append(points, p)
 	}
-	machine.recordErrors(figures)
-	return machine, nil
+	return points
+}
+
+// commonSettings returns the chunk size in bytes and the channels of the measurements, or zeros if they differ.
+func commonSettings(timed []timedPoint) (chunk int64, channels int) {
+	for i, t := range timed {
+		if i > 0 && (t.point.chunk != chunk || t.point.params.Channels != channels) {
+			return 0, 0
+		}
+		chunk, channels = t.point.chunk, t.point.params.Channels
+	}
+	return chunk, channels
 }
 
 // measuredName is the name of a cluster that only measurements describe. Scripts find it in CSV and JSON.
@@ -170,49 +252,52 @@ func uncertainty(f *record.Measurement) float64 {
 	return max(ends[1]-f.Stats.Median, f.Stats.Median-ends[0], 0) / f.Stats.Median
 }
 
-// recordTime stores a measured time, so that the range predicted for the same case includes it.
-func (m *Measured) recordTime(f *record.Measurement, path string, p *point) {
-	k := caseKey{caseName(p.op, p.algorithm), f.Nodes, p.ranks, p.bytes}
-	switch path {
-	case record.IntraScope:
-		k.nodes = 1
-	case record.CrossScope:
-		k.nodes = p.ranks
+// recordTimes stores the measured times, so that the range predicted for the same case includes them.
+func (m *Machine) recordTimes(timed []timedPoint) {
+	for _, t := range timed {
+		if !m.hasOtherSchedule(&t) {
+			seconds := t.point.seconds
+			all := cmp.Or(m.Measured.times[t.key()], Range{Low: seconds, High: seconds})
+			m.Measured.times[t.key()] = Range{Low: min(all.Low, seconds), High: max(all.High, seconds)}
+		}
 	}
-	t := cmp.Or(m.times[k], Range{Low: p.seconds, High: p.seconds})
-	m.times[k] = Range{Low: min(t.Low, p.seconds), High: max(t.High, p.seconds)}
 }
 
-// recordErrors stores by which factors the measurements differ from their predictions.
-func (m *Machine) recordErrors(figures []record.Measurement) {
-	for _, f := range extremes(figures) {
-		p, ok := m.predictMeasured(&f)
+// recordErrors stores by which factors the measurements differ from their times on the fitted paths.
+func (m *Machine) recordErrors(timed []timedPoint) {
+	residuals := map[caseKey][]float64{}
+	for _, t := range extremes(timed) {
+		p, ok := m.predictMeasured(&t)
 		if !ok || p.Seconds <= 0 {
 			continue
 		}
-		k, off := caseName(p.Op, p.Algorithm), f.Stats.Median/p.Seconds
-		s := cmp.Or(m.Measured.errorFactors[k], Range{Low: 1, High: 1})
-		m.Measured.errorFactors[k] = Range{Low: min(s.Low, off), High: max(s.High, off)}
+		k, off := t.key(), t.Stats.Median/p.Seconds
+		s := cmp.Or(m.Measured.errorFactors[k.name], Range{Low: 1, High: 1})
+		m.Measured.errorFactors[k.name] = Range{Low: min(s.Low, off), High: max(s.High, off)}
+		if !m.hasOtherSchedule(&t) {
+			residuals[k] = append(residuals[k], math.Log(off))
+		}
 	}
+	m.Measured.corrections = newCorrections(residuals)
 }
 
 // extremes reduces a long list to the slowest and fastest measurement of each 4 % size bucket, because each one
 // costs simulations.
-func extremes(figures []record.Measurement) (out []record.Measurement) {
+func extremes(figures []timedPoint) (out []timedPoint) {
 	if len(figures) <= maxFitPoints {
 		return figures
 	}
-	near := map[string][]record.Measurement{}
+	near := map[string][]timedPoint{}
 	for _, f := range figures {
 		k := fmt.Sprintln(f.Op, f.Algorithm, f.Scope, f.Ranks, f.Nodes, f.Config, int(math.Log1p(float64(f.Bytes))/0.04))
 		near[k] = append(near[k], f)
 	}
-	byRate := func(a, b record.Measurement) int {
+	byRate := func(a, b timedPoint) int {
 		return cmp.Compare(float64(a.Bytes+1)/a.Stats.Median, float64(b.Bytes+1)/b.Stats.Median)
 	}
 	for _, fs := range near {
 		if len(fs) > 2 {
-			fs = []record.Measurement{slices.MinFunc(fs, byRate), slices.MaxFunc(fs, byRate)}
+			fs = []timedPoint{slices.MinFunc(fs, byRate), slices.MaxFunc(fs, byRate)}
 		}
 		out = append(out, fs...)
 	}
@@ -266,24 +351,16 @@ func pointOf(f *record.Measurement) (path string, p point, err error) {
 	if path == record.GlobalScope && f.IsImported() && p.algorithm != "ring" && p.algorithm != "chain" {
 		return "", p, fmt.Errorf("logs of %s over all ranks: it does not use a ring, so a single path cannot model it", p.op)
 	}
-	p.ranks, p.bytes, p.seconds, p.crossNode = f.Ranks, f.Bytes, f.Stats.Median, path == record.CrossScope
-	chunk, channels := chunkAndChannels(f.Config)
-	params := collectives.Params{Ranks: p.ranks, Channels: channels, OnDevices: ranOnDevices(&f.Result)}
-	if p.crossNode {
-		params.Nodes = mapRanks(p.ranks, func(r int) int { return r })
+	p.ranks, p.bytes, p.seconds = f.Ranks, f.Bytes, f.Stats.Median
+	p.params = collectives.Params{Ranks: p.ranks, OnDevices: ranOnDevices(&f.Result)}
+	p.chunk, p.params.Channels = chunkAndChannels(f.Config)
+	if path == record.CrossScope {
+		p.params.Nodes = mapRanks(p.ranks, func(r int) int { return r })
 	}
-	p.channels, p.chunk = channels, chunk
-	p.pieces = max(channels, collectives.Pieces(p.op, p.algorithm, params, p.bytes, chunk))
-	s, err := p.schedule()
-	if err != nil {
-		return "", p, err
+	if path != record.GlobalScope || f.IsImported() { // the pieces of the others depend on the NICs: see networkPoints
+		err = p.cut()
 	}
-	fitted := path != record.GlobalScope || f.IsImported()
-	if fitted && collectives.Steps(p.op, s, p.bytes, collectives.Fabric{Intra: collectives.Uniform(0, 1)}) > 1_000_000 {
-		return "", p, errors.New("results with too many steps to calibrate from")
-	}
-	_, p.message = s.Shape().Span(p.op, 0, p.bytes, 1)
-	return path, p, nil
+	return path, p, err
 }
 
 // pathOf returns the path that a measurement used. A group of all ranks may use only one.
@@ -339,7 +416,7 @@ func (m *Measured) fit(path string, points []point) error {
 		if f.Borrowed {
 			f.Model, err = borrowModel(ps, all)
 		} else {
-			f.Model, err = fit(ps)
+			f.Model, err = fitAmong(ps, all)
 		}
 		if err != nil {
 			return fmt.Errorf("fit of %s %s %s: %w", path, k.op, k.algorithm, err)

@@ -92,6 +92,23 @@ func TestCalibrationFindsThePath(t *testing.T) {
 	}
 }
 
+// As with auto, one algorithm has only small sizes. Noise has made the larger one faster, which suggests an infinite bandwidth.
+func TestSmallSizesDoNotDecideTheBandwidth(t *testing.T) {
+	const gbps, size = 1.25, 256 << 20
+	results := slices.DeleteFunc(measured(t, collectives.Uniform(50e-6, gbps), "cross", []int{4}, -0.02), func(r record.Result) bool {
+		return (r.Algorithm == "tree") != (r.Bytes <= 1<<10)
+	})
+	m, err := Calibrate(results, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, _, err := m.Fastest(collectives.AllReduce, size, 4)
+	if err != nil {
+		t.Fatal(err)
+	}
+	near(t, "busbw of "+p.Algorithm, 1.5*size/p.Seconds/1e9, gbps, 0.15)
+}
+
 // A protocol switch at some message size yields two bands.
 func TestCalibrationFindsSegments(t *testing.T) {
 	two := collectives.Path{{UpTo: 16 << 10, Class: collectives.Class{Alpha: 2e-6, GBps: 3}},
@@ -270,8 +287,12 @@ func TestExtremesKeepAnOutlier(t *testing.T) {
 		results = append(results, record.Result{Bytes: 1000 + n, Seconds: []float64{1}})
 	}
 	results[444].Seconds[0] = 3
-	got := extremes(record.Measurements(results))
-	if len(got) > 40 || !slices.ContainsFunc(got, func(f record.Measurement) bool { return f.Bytes == 1444 }) {
+	var timed []timedPoint
+	for _, f := range record.Measurements(results) {
+		timed = append(timed, timedPoint{Measurement: &f})
+	}
+	got := extremes(timed)
+	if len(got) > 40 || !slices.ContainsFunc(got, func(f timedPoint) bool { return f.Bytes == 1444 }) {
 		t.Errorf("%d figures are kept; want few, with the slow one", len(got))
 	}
 }

@@ -34,6 +34,7 @@ type Cluster struct {
 	SHARP       Bool  `yaml:"sharp"`
 	PeerAccess  Bool  `yaml:"peer_access"` // of GPUs without NVLink; default: unknown
 	Overhead    Range `yaml:"overhead_us"` // the fixed cost of a collective of NCCL
+	fromResults bool  // only the ports are stated; see FromResults
 }
 
 // NVLink describes the links between GPUs that need no NIC.

@@ -11,32 +11,38 @@ import (
 	"busbw/reports/textfmt"
 )
 
+// machineOf returns the nodes that one group of a measurement ran on, with the paths of m. It is nil if they differ from each other.
+func (m *Machine) machineOf(t *timedPoint) *Machine {
+	nodes := t.key().nodes
+	if nodes < 1 || t.Ranks%nodes != 0 {
+		return nil
+	}
+	c := Cluster{Nodes: nodes, GPUs: t.Ranks / nodes, Chunk: t.point.chunk, Channels: t.point.params.Channels}
+	if c.applyDefaults() != nil {
+		return nil
+	}
+	c.NICs = min(c.GPUs, m.Measured.nics)
+	return &Machine{Cluster: c, Intra: m.Intra, Cross: m.Cross, Measured: m.Measured,
+		oneRail: m.oneRail, throughAllRanks: m.throughAllRanks || m.Measured.wentThroughAllRanks(t)}
+}
+
 // predictMeasured predicts the time of a measured case, without a range. ok is false if the case cannot be
 // predicted.
-func (m *Machine) predictMeasured(f *record.Measurement) (p Prediction, ok bool) {
-	path, x, err := pointOf(f)
+func (m *Machine) predictMeasured(t *timedPoint) (p Prediction, ok bool) {
+	like, x := m.machineOf(t), &t.point
+	if like == nil {
+		return p, false
+	}
+	s, err := like.study(x.op, x.algorithm, x.bytes, like.Nodes)
 	if err != nil {
 		return p, false
 	}
-	c := Cluster{Nodes: 1, GPUs: f.Ranks, Chunk: max(1, x.chunk), Channels: x.channels}
-	switch {
-	case path == record.CrossScope:
-		c.Nodes, c.GPUs = f.Ranks, 1
-	case path == record.GlobalScope && (f.Nodes < 1 || f.Ranks%f.Nodes != 0):
-		return p, false
-	case path == record.GlobalScope:
-		c.Nodes, c.GPUs = f.Nodes, f.Ranks/f.Nodes
-	}
-	if c.applyDefaults() != nil {
-		return p, false
-	}
-	like := Machine{Cluster: c, Intra: m.Intra, Cross: m.Cross, Measured: m.Measured, maxRails: railsOf(&f.Result)}
-	s, err := like.study(x.op, x.algorithm, x.bytes, c.Nodes)
-	if err != nil {
-		return p, false
-	}
-	t, err := s.time(likelyCase, nil)
-	p = Prediction{Op: x.op, Algorithm: x.algorithm, Nodes: c.Nodes, Ranks: f.Ranks, Bytes: x.bytes, Seconds: t}
+	p = Prediction{Op: x.op, Algorithm: x.algorithm, Nodes: like.Nodes, Ranks: t.Ranks, Bytes: x.bytes}
+	p.Seconds, err = s.time(likelyCase, func(f *collectives.Fabric) {
+		for i := range f.Cross {
+			f.Cross[i].GBps /= float64(m.Measured.groupsPerNIC(&t.Result))
+		}
+	})
 	return p, err == nil
 }
 
@@ -70,8 +76,10 @@ func doublings(measured, nodes int) float64 {
 func (m *Measured) widen(p *Prediction) {
 	spread := m.errorFactor(p.Op, p.Algorithm)
 	least := (1 + max(m.noise, minUncertainty)) * math.Pow(1+uncertaintyPerDoubling, doublings(m.Nodes, p.Nodes))
+	k := caseKey{caseName(p.Op, p.Algorithm), p.Nodes, p.Ranks, p.Bytes}
+	spread = spread.scaled(1 / m.corrections.factor(k)) // the errors are those of the paths alone
 	p.Low, p.High = min(p.Low*spread.Low, p.Seconds/least), max(p.High*spread.High, p.Seconds*least)
-	if t, ok := m.times[caseKey{caseName(p.Op, p.Algorithm), p.Nodes, p.Ranks, p.Bytes}]; ok {
+	if t, ok := m.times[k]; ok {
 		p.Low, p.High = min(p.Low, t.Low), max(p.High, t.High)
 	}
 }
@@ -138,8 +146,9 @@ func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes in
 	if m.Measured == nil {
 		return nil
 	}
+	noIntra := m.NVLink.Domain == 1 || m.networkOnly(nodes)
 	for _, path := range []string{record.IntraScope, record.CrossScope} {
-		if path == record.CrossScope && nodes*m.GPUs <= m.NVLink.Domain || path == record.IntraScope && m.NVLink.Domain == 1 {
+		if path == record.CrossScope && nodes*m.GPUs <= m.NVLink.Domain || path == record.IntraScope && noIntra {
 			continue
 		}
 		ranks := min(nodes*m.GPUs, m.NVLink.Domain)

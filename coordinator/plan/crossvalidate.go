@@ -93,11 +93,11 @@ func crossValidateNCCL(results []record.Result, layout *Cluster) (Holdout, error
 func CrossValidate(results []record.Result) (Holdout, error) {
 	h := Holdout{How: "every other size and rank count", ErrorsByScope: map[string][]float64{}}
 	sizes, ranks := map[int64]bool{}, map[int]bool{}
-	var figures []record.Measurement
+	var figures []timedPoint
 	for _, f := range record.Measurements(results) {
-		if _, _, err := pointOf(&f); err == nil {
+		if path, p, err := pointOf(&f); err == nil {
 			sizes[f.RequestedBytes()], ranks[f.Ranks] = true, true
-			figures = append(figures, f)
+			figures = append(figures, timedPoint{&f, path, p})
 		}
 	}
 	fitSize, fitRanks := everyOther(sizes), everyOther(ranks)

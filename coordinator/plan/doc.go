@@ -4,7 +4,11 @@
 // # Calibrating the model of NCCL
 //
 // Five constants are fitted to the measurements: the rate and latency of NVLink and of the network, and the fixed cost.
-// Errors above 5 % count linearly, so that an erratic size does not move the fit.
+// Errors above 5 % count linearly, so that an erratic size does not move the fit. Unless a run stayed within one NVLink
+// domain, the rate between GPUs is held near that of the product, and the network explains the times (ncclrates.go).
+//
+// Other clusters may explain the measurements as well. A grid of both rates is tried against the fastest size of each run, with a ring
+// and a tree on two domains, and with one NIC per GPU and per node. Each range covers these rivals (ncclrivals.go).
 //
 // # The native engine
 //
@@ -19,12 +23,17 @@
 //
 //   - The latency α and the bandwidth B minimize the squared relative errors, in up to three bands of message sizes.
 //     Paths are interpolated between rank counts, and constant beyond.
+//     B is that of a NIC: the groups of scope cross that share one divide it.
+//   - What the paths miss in a measured case corrects its time. The correction is interpolated over sizes and nodes, and constant beyond.
 //   - The range comes from refits without each point, widened by the algorithm's own errors. It contains any measurement
 //     of the case. By assumption it is at least the noise or ±5 %, and widens by 10 % with each doubling of the measured nodes.
 //   - One size cannot separate α from B. Such an algorithm scales the fit of all algorithms (†). If all have the same
 //     single size, the range is half to twice the time, and other sizes are refused.
+//   - An algorithm that was measured only where latency dominates follows the fit of all algorithms at larger messages.
 //   - The algorithm "best" prefers those that were measured at this size and scope. A note names any other that might
 //     be faster.
+//
+// Without scope cross and pair tests, the network is fitted to the results of scope global, as if the links in a node took no time.
 //
 // A log of NCCL counts as a ring. A log over all GPUs of several nodes cannot separate NVLink from the network. Unless
 // there is also a run with one rank per node, both are modelled as one path, with the log's bandwidth per node. Logs of

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"slices"
 
@@ -9,15 +10,15 @@ import (
 	"busbw/reports/sliceutil"
 )
 
-// point is one measurement in which all ranks communicate over the same kind of path.
+// point is one measurement whose time depends on a single path.
 type point struct {
 	op        collectives.Op
 	algorithm string
-	ranks     int
-	pieces    int
-	channels  int
-	chunk     int64 // maximum message size in bytes
-	crossNode bool  // each rank is on its own node
+	params    collectives.Params
+	ranks     int       // on the path: between nodes, each node counts once
+	chunk     int64     // maximum message size in bytes
+	sharing   int       // groups that divide the path's bandwidth
+	placement placement // only with several ranks on each of several nodes; the path is then that between the nodes
 	bytes     int64
 	message   int64 // largest message in bytes
 	seconds   float64
@@ -25,11 +26,29 @@ type point struct {
 }
 
 func (p *point) schedule() (collectives.Schedule, error) {
-	params := collectives.Params{Ranks: p.ranks, Pieces: p.pieces, Channels: p.channels}
-	if p.crossNode {
-		params.Nodes = mapRanks(p.ranks, func(r int) int { return r })
+	return collectives.New(p.op, p.algorithm, p.params)
+}
+
+// cut sets the pieces and the largest message, which follow from the other parameters.
+func (p *point) cut() error {
+	p.params.Pieces = max(p.params.Channels, collectives.Pieces(p.op, p.algorithm, p.params, p.bytes, p.chunk))
+	s, err := p.schedule()
+	if err != nil {
+		return err
 	}
-	return collectives.New(p.op, p.algorithm, params)
+	if collectives.Steps(p.op, s, p.bytes, p.fabric(0, 1)) > 1_000_000 {
+		return errors.New("results with too many steps to calibrate from")
+	}
+	_, p.message = s.Shape().Span(p.op, 0, p.bytes, 1)
+	return nil
+}
+
+func (p *point) fabric(alpha, g float64) collectives.Fabric {
+	path := collectives.Uniform(alpha, 1/g/float64(max(1, p.sharing)))
+	if p.placement.node == nil {
+		return collectives.Fabric{Intra: path}
+	}
+	return collectives.Fabric{Intra: freePath(), Cross: path, Node: p.placement.node, NIC: p.placement.nic}
 }
 
 // simulate returns the point's time on a path with latency alpha (s) and inverse bandwidth g (s/GB).
@@ -38,7 +57,7 @@ func (p *point) simulate(alpha, g float64) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return collectives.Simulate(p.op, s, p.bytes, collectives.Fabric{Intra: collectives.Uniform(alpha, 1/g)})
+	return collectives.Simulate(p.op, s, p.bytes, p.fabric(alpha, g))
 }
 
 // largeMessage is the size above which bandwidth matters more than latency.
@@ -123,6 +142,28 @@ func fit(points []point) (PathModel, error) {
 		w = append(w, fitBand(part))
 	}
 	return w, nil
+}
+
+// fitAmong is like fit. But if latency dominates even the largest of points, their B is mostly noise, so larger messages follow
+// the fit of all. That is usual with auto, which runs some algorithms only at small sizes.
+func fitAmong(points, all []point) (PathModel, error) {
+	w, err := fit(points)
+	if err != nil || w[0].Single {
+		return w, err
+	}
+	largest, path := points[len(points)-1], w[len(w)-1].At[likelyCase]
+	showsBandwidth := largest.g/path.GBps >= largest.a*path.Alpha
+	if showsBandwidth || !slices.ContainsFunc(all, func(p point) bool { return p.bytes > largest.bytes }) {
+		return w, nil
+	}
+	common, err := fit(slices.Clone(all))
+	if err != nil {
+		return nil, err
+	}
+	for len(common) > 1 && common[0].UpTo <= largest.message {
+		common = common[1:]
+	}
+	return append(w, common...), nil
 }
 
 // fitBand fits one band and estimates its uncertainty by a jackknife: it refits without each point in turn and

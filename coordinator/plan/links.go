@@ -17,6 +17,7 @@ type pairTests struct {
 	gbps    Range // per rail, one way, at the largest size; zero if there was no such test
 	latency Range // µs, one way; zero if there was no such test
 	rails   int
+	ports   int // rails whose rates add up: those on one port count once if they took turns
 }
 
 // maxLatencyBytes is the largest message whose time counts as pure latency.
@@ -35,7 +36,11 @@ func pairTestsOf(results []record.Result) (t pairTests) {
 			rates, largest = nil, r.Bytes
 		}
 		for _, p := range (&record.Measurement{Result: *r}).PairTimes() {
-			t.rails = max(t.rails, p.Rail+1)
+			ports := p.Rail + 1
+			if r.PairPorts != nil && r.PairPorts.Shared {
+				ports = max(1, r.PairPorts.Count)
+			}
+			t.rails, t.ports = max(t.rails, p.Rail+1), max(t.ports, ports)
 			switch {
 			case r.Bytes <= maxLatencyBytes && r.Op != naming.WriteBandwidth:
 				latencies = append(latencies, p.Seconds*1e6)
@@ -66,7 +71,7 @@ func (t pairTests) String() string {
 
 // perNIC returns the rate of one of a cluster's NICs. The rails of a node share its NICs.
 func (t pairTests) perNIC(c *Cluster) Range {
-	return t.gbps.scaled(max(1, float64(t.rails)/float64(c.NICs)))
+	return t.gbps.scaled(max(1, float64(t.ports)/float64(c.NICs)))
 }
 
 // typicalGroups turns the results of an acceptance's blocks into results over all ranks of one block. Their time is
@@ -135,7 +140,7 @@ func (m *Measured) describeLinks(c *Cluster, t pairTests, paths map[string][]poi
 		m.links = append(m.links, fmt.Sprintf("within a node: %s GB/s from collectives of one size; the latency is not measured",
 			rangeText(c.NVLink.GBps, rateText)))
 	case !c.NVLink.GBps.isSet():
-		c.NVLink.GBps, c.NVLink.Efficiency = t.gbps.scaled(float64(t.rails)), whole
+		c.NVLink.GBps, c.NVLink.Efficiency = t.gbps.scaled(float64(t.ports)), whole
 		m.links = append(m.links, "within a node: not measured; assumed to be as fast as all rails of a node together")
 	}
 	return nil

@@ -16,8 +16,9 @@ type Machine struct {
 	Intra, Cross PathModel // from the description; nil: not described
 	Measured     *Measured // overrides the description; nil: no measurements
 
-	maxRails   int             // of rings and trees; 0: one for each NIC
-	simulators *simulatorCache // nil: none are kept
+	oneRail         bool            // rings and trees use one NIC, because nothing shows that there are more
+	throughAllRanks bool            // rings and trees ignore the nodes and their NICs
+	simulators      *simulatorCache // nil: none are kept
 }
 
 // PathModel is a path's latency and bandwidth by message size, in the best, likely and worst case.
@@ -129,6 +130,8 @@ func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scena
 	if m.onePath(nodes) {
 		far = m.Measured.pathModel(record.GlobalScope, op, algorithm, ranks)
 		f.Intra = far.path(e)
+	} else if m.networkOnly(nodes) {
+		f.Intra = freePath()
 	} else if domain > 1 {
 		if near, err = m.pathModel(record.IntraScope, op, algorithm, min(ranks, domain)); err != nil {
 			return f, err
@@ -186,6 +189,14 @@ func (m *Machine) place(ranks, ports int) placement {
 func (m *Machine) onePath(nodes int) bool {
 	return m.Measured != nil && m.Measured.onePath && nodes*m.GPUs > m.NVLink.Domain
 }
+
+// networkOnly reports whether the path between nodes accounts for all time, including that within the nodes.
+func (m *Machine) networkOnly(nodes int) bool {
+	return m.Measured != nil && m.Measured.networkOnly && nodes*m.GPUs > m.NVLink.Domain
+}
+
+// freePath returns a path that takes no time to speak of.
+func freePath() collectives.Path { return collectives.Uniform(0, 1e12) }
 
 // layout returns the machine as the formulas see it, without leaf switches.
 func (m *Machine) layout(nodes int, f collectives.Fabric) collectives.Layout {

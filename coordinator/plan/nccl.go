@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
@@ -90,9 +91,12 @@ func (c *Cluster) checkNCCL(op collectives.Op, bytes int64, nodes int) error {
 }
 
 func ncclTerms(s ncclmodel.Shares) []Term {
-	terms := []Term{{s.Link, s.NVLink}, {"NIC", s.NIC}, {"leaf uplinks", s.Uplinks}, {"latency", s.Latency}}
+	of := func(share float64, links ...string) Term {
+		return Term{Name: strings.Join(links, " and "), Share: share, links: links}
+	}
+	terms := []Term{of(s.NVLink, s.Link), of(s.NIC, "NIC"), of(s.Uplinks, "leaf uplinks"), {Name: "latency", Share: s.Latency}}
 	if min(s.NVLink, s.NIC) > 0.8*max(s.NVLink, s.NIC) { // as on HGX H100; the model cannot tell which is ahead
-		terms[0], terms[1] = Term{"NIC and " + s.Link, s.NVLink + s.NIC}, Term{}
+		terms[0], terms[1] = of(s.NVLink+s.NIC, "NIC", s.Link), Term{}
 	}
 	terms = slices.DeleteFunc(terms, func(t Term) bool { return t.Share < 0.005 })
 	slices.SortStableFunc(terms, func(a, b Term) int { return cmp.Compare(b.Share, a.Share) })

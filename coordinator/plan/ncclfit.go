@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -28,6 +29,11 @@ type ncclFit struct {
 	assumed    []string
 	skipped    []string
 
+	guessed      [linkCount]bool // the line rate is not stated
+	hasPairTests bool
+	explaining   [linkCount]Range // GB/s, as link.gbps: the rates that explain the measurements
+	rivals       []*ncclFit
+
 	unlistedGPU string // the name in the results, if no table has it
 	rackGPUs    int    // of the NVLink domain, if only the measured rates show that it spans nodes
 }
@@ -36,9 +42,9 @@ type ncclFit struct {
 type ncclPoint struct {
 	record.ModelPoint
 	op       collectives.Op
-	extremes Range            // seconds, including the confidence intervals
-	choice   ncclmodel.Choice // as the model expects it
-	residual float64          // ln(measured / fitted)
+	extremes Range   // seconds, including the confidence intervals
+	groups   int     // that ran side by side on each node
+	residual float64 // ln(measured / fitted)
 }
 
 func isNCCLCollective(r record.Result) bool {
@@ -50,12 +56,12 @@ func measuredPoints(results []record.Result, keep func(record.Result) bool) (poi
 	results = slices.DeleteFunc(typicalGroups(results), func(r record.Result) bool { return !keep(r) })
 	for _, f := range record.Measurements(results) {
 		op, err := collectives.ParseOp(f.Op)
-		nodes := f.Nodes
+		nodes, groups := f.Nodes, 1
 		switch f.Scope {
 		case record.IntraScope:
 			nodes = 1
 		case record.CrossScope:
-			nodes = f.Ranks
+			nodes, groups = f.Ranks, groupsPerNode(&f.Result)
 		}
 		why := ""
 		switch {
@@ -77,7 +83,7 @@ func measuredPoints(results []record.Result, keep func(record.Result) bool) (poi
 		t, spread := f.Stats.Median, 1+uncertainty(&f)
 		points = append(points, ncclPoint{
 			ModelPoint: record.ModelPoint{Nodes: nodes, Ranks: f.Ranks, Bytes: f.RequestedBytes(), Seconds: t},
-			op:         op, extremes: Range{Low: t / spread, High: t * spread},
+			op:         op, groups: groups, extremes: Range{Low: t / spread, High: t * spread},
 		})
 	}
 	return mergePoints(points), skipped
@@ -121,26 +127,46 @@ func fitNCCL(results []record.Result, layout *Cluster) (*ncclFit, error) {
 	return f, err
 }
 
-// How far a constant may be from its starting value without evidence, as a standard deviation of its logarithm.
-const (
-	statedRateDeviation  = 0.1
-	guessedRateDeviation = 0.5
-	latencyDeviation     = 0.5
-)
+// measuredNodes returns the nodes that the points and the pair tests ran on, without their links.
+func (f *ncclFit) measuredNodes(results []record.Result) Cluster {
+	measured := Cluster{Nodes: 1, GPUs: 1}
+	measured.GPU, f.unlistedGPU = gpuName(results)
+	for _, p := range f.points {
+		measured.Nodes, measured.GPUs = max(measured.Nodes, p.Nodes), max(measured.GPUs, p.Ranks/p.Nodes)
+	}
+	if pairs := pairTestsOf(results); pairs.gbps.isSet() {
+		measured.Nodes, measured.GPUs = max(measured.Nodes, 2), max(measured.GPUs, min(pairs.rails, maxGPUsFromRails))
+	}
+	return measured
+}
+
+// FromResults describes the nodes that results were measured on, with the given ports.
+func FromResults(results []record.Result, ports record.Network) (*Cluster, error) {
+	var f ncclFit
+	f.points, _ = measuredPoints(results, func(r record.Result) bool { return !r.LinkTest() && r.Scope != record.PairScope })
+	measured := f.measuredNodes(results)
+	for _, p := range f.points {
+		measured.GPUs = max(measured.GPUs, p.groups) // the ports are those of all groups
+	}
+	if slices.ContainsFunc(results, isNCCLCollective) {
+		measured.NVLink.Domain = f.assumeDomain(measured)
+	}
+	c, err := layoutOrMeasured(nil, measured, results)
+	if err != nil {
+		return nil, err
+	}
+	if c, err = c.WithNetwork(ports); err != nil {
+		return nil, fmt.Errorf("%w: --network: %w", ErrRequest, err)
+	}
+	c.Name, c.fromResults = measuredName, true
+	return c, nil
+}
 
 // fit fits the constants to f.points. The results supply the GPU's name and the pair tests.
 func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
-	pairs := pairTestsOf(results)
-	measured := Cluster{GPUs: 1}
-	measured.GPU, f.unlistedGPU = gpuName(results)
-	for _, p := range f.points {
-		f.nodes, measured.GPUs = max(f.nodes, p.Nodes), max(measured.GPUs, p.Ranks/p.Nodes)
-	}
-	if pairs.gbps.isSet() {
-		f.nodes, measured.GPUs = max(f.nodes, 2), max(measured.GPUs, min(pairs.rails, maxGPUsFromRails))
-	}
-	measured.Nodes = f.nodes
-	if layout == nil {
+	pairs, measured := pairTestsOf(results), f.measuredNodes(results)
+	f.nodes, f.hasPairTests = measured.Nodes, pairs.gbps.isSet()
+	if !layout.isDescribed() {
 		measured.NVLink.Domain = f.assumeDomain(measured)
 	}
 	c, err := layoutOrMeasured(layout, measured, results)
@@ -149,64 +175,59 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 	}
 	c.GPU = cmp.Or(c.GPU, measured.GPU)
 	if pairs.gbps.isSet() {
-		c.NIC.GBps = pairs.gbps.scaled(float64(pairs.rails) / float64(c.NICs) / pairEfficiency)
+		c.NIC.GBps = pairs.gbps.scaled(float64(pairs.ports) / float64(c.NICs) / pairEfficiency)
 		f.assumed = append(f.assumed, "the network's rate is "+pairs.String())
 	}
-	deviations := vector{statedRateDeviation, statedRateDeviation, latencyDeviation, latencyDeviation, latencyDeviation}
 	nvlink, nic := typicalRates(c.GPU)
 	lineRates := c.lineRates()
-	guessNVLink, guessNIC := !c.NVLink.GBps.isSet(), !c.NIC.GBps.isSet()
-	if guessNVLink {
-		c.NVLink.GBps, deviations[0] = Range{Low: nvlink, High: nvlink}, guessedRateDeviation
+	f.guessed = [linkCount]bool{innerLink: !c.NVLink.GBps.isSet(), networkLink: !c.NIC.GBps.isSet()}
+	if f.guessed[innerLink] {
+		c.NVLink.GBps = Range{Low: nvlink, High: nvlink}
 	}
-	if guessNIC {
-		c.NIC.GBps, deviations[1] = Range{Low: nic, High: nic}, guessedRateDeviation
+	if f.guessed[networkLink] {
+		c.NIC.GBps = Range{Low: nic, High: nic}
 		f.noNetwork = !slices.ContainsFunc(f.points, func(p ncclPoint) bool { return p.Nodes > 1 && p.Nodes*c.GPUs > c.NVLink.Domain })
 	}
 	f.machine, f.system = c.Described(), c.NCCLSystem()
-	f.system.OwnChoice = true
-	// NCCL chooses by the line rates. Those that were guessed are corrected by the fit, which is then repeated.
-	start := f.system.Links
-	for range 2 {
-		if !guessNVLink && !guessNIC {
-			break
-		}
-		f.regress(deviations)
-		if guessNVLink {
-			f.system.NVLinkGBps *= f.system.Links.NVLinkEfficiency / start.NVLinkEfficiency
-		}
-		if guessNIC {
-			f.system.NICGBps *= f.system.Links.NICEfficiency / start.NICEfficiency
-		}
-		f.system.Links = start
-	}
-	f.regress(deviations)
+	f.fitLikeliest()
+	f.setResiduals()
 	lineRates.GPU, f.lineRates = f.system.GPU, lineRates
-	for i := range f.points {
-		p := &f.points[i]
-		p.residual, p.choice = f.residual(&f.system, p), f.system.Choose(p.op, p.Bytes, p.Nodes)
+	for _, p := range f.points {
 		if p.Ranks == p.Nodes*c.GPUs && p.Seconds < lineRates.LeastTime(p.op, RoundSize(p.op, p.Bytes, p.Ranks), p.Nodes) {
 			f.lineRates = nil
 		}
 	}
+	f.findRivals()
 	return nil
+}
+
+func (f *ncclFit) setResiduals() {
+	for i := range f.points {
+		f.points[i].residual = f.points[i].residualOn(&f.system)
+	}
 }
 
 // appliedTo returns the fit for another design than the measured one. Its rates and constants differ from its description
 // by the same factors. Both descriptions must state their rates.
 func (f ncclFit) appliedTo(other Cluster, measured *Cluster) *ncclFit {
+	f.rivals = sliceutil.Map(f.rivals, func(rival *ncclFit) *ncclFit { return rival.appliedTo(other, measured) })
 	other.GPU = cmp.Or(other.GPU, f.machine.GPU)
 	start, fitted := f.machine.NCCLSystem(), f.system
 	other.NIC.GBps = other.NIC.GBps.scaled(start.NICGBps / measured.NCCLSystem().NICGBps) // pair tests replace the rate
+	f.lineRates = other.lineRates()
+	other.NVLink.GBps = cmp.Or(other.NVLink.GBps, f.machine.NVLink.GBps)
 	f.machine, f.system, f.original = other.Described(), other.NCCLSystem(), &fitted
-	f.system.OwnChoice = true
+	f.system.OnTwo, f.lineRates.GPU = fitted.OnTwo, f.system.GPU
+	f.system.NVLinkGBps *= fitted.NVLinkGBps / start.NVLinkGBps // the fit corrects a guessed rate
 	from, to := fittedConstants(&start.Links), fittedConstants(&fitted.Links)
 	for i, constant := range fittedConstants(&f.system.Links) {
 		if *from[i] > 0 {
 			*constant *= *to[i] / *from[i]
 		}
 	}
-	f.lineRates = other.lineRates()
+	for l := range linkCount {
+		f.explaining[l] = f.explaining[l].scaled(l.gbps(&f.system) / l.gbps(&fitted))
+	}
 	f.assumed = append(slices.Clone(f.assumed), "the measurements are of the first design; this one reaches the same share of its rates")
 	return &f
 }
@@ -247,7 +268,7 @@ func (f *ncclFit) assumeDomain(measured Cluster) (gpus int) {
 	case f.unlistedGPU != "":
 		f.assumed = append(f.assumed, unlisted+", so NVLink is taken to end at each node; if it spans racks, "+describe)
 	case hardware.GPUOf(measured.GPU).Form == hardware.Rack:
-		gpus = rackNodes(f.nodes) * measured.GPUs
+		gpus = rackNodes(measured.Nodes) * measured.GPUs
 		f.assumed = append(f.assumed, fmt.Sprintf("NVLink domains of %d GPUs, from the GPU's name", gpus))
 	}
 	return gpus
@@ -261,30 +282,26 @@ func rackNodes(nodes int) int {
 	return 18
 }
 
-// isFasterThanPorts reports whether the fit gives each GPU a network that no listed port carries, even with a fit's error of 20 %.
+// isFasterThanPorts reports whether each GPU needs a network that no listed port carries, even with a fit's error of 20 %.
 func (f *ncclFit) isFasterThanPorts() bool {
-	s := &f.system
-	gbpsPerGPU := 8 * float64(s.NICs) * s.NICGBps * s.Links.NICEfficiency / float64(s.GPUs)
+	gbpsPerGPU := 8 * f.explaining[networkLink].Low / float64(f.system.GPUs)
 	return !f.noNetwork && gbpsPerGPU > 1.2*hardware.FastestPortGbps()
 }
 
-// typicalRates returns the GB/s of NVLink, and of the NIC, that a GPU of this name usually has. A fit starts there.
-func typicalRates(name string) (nvlink, nic float64) {
-	generation, _ := ncclmodel.GenerationOf(name)
-	if generation == ncclmodel.PCIe {
-		return 32, 25
-	}
-	family := cmp.Or(hardware.GPUOf(name).Family, hardware.Family(generation), hardware.Hopper)
-	if family == hardware.Ampere {
-		return family.BoardGBps(), 25
-	}
-	return family.BoardGBps(), 50
+// on returns the part of a system that the point's group had: it may have used fewer GPUs of each node, and shared its NIC.
+func (p *ncclPoint) on(s *ncclmodel.System) *ncclmodel.System {
+	used := s.WithGPUs(p.Ranks / p.Nodes)
+	used.NICGBps /= max(1, float64(min(p.groups, s.GPUs))/float64(s.NICs))
+	return &used
 }
 
-// residual returns ln(measured / modelled) for a point, which may have used fewer or more GPUs of each node.
-func (f *ncclFit) residual(s *ncclmodel.System, p *ncclPoint) float64 {
-	used := s.WithGPUs(p.Ranks / p.Nodes)
-	return math.Log(p.Seconds / used.Estimate(p.op, RoundSize(p.op, p.Bytes, p.Ranks), p.Nodes).Seconds)
+func (p *ncclPoint) estimateOn(s *ncclmodel.System) ncclmodel.Estimate {
+	return p.on(s).Estimate(p.op, RoundSize(p.op, p.Bytes, p.Ranks), p.Nodes)
+}
+
+// residualOn returns ln(measured / modelled).
+func (p *ncclPoint) residualOn(s *ncclmodel.System) float64 {
+	return math.Log(p.Seconds / p.estimateOn(s).Seconds)
 }
 
 // fittedConstants returns them in the order of a vector.
@@ -300,43 +317,22 @@ func scaled(s ncclmodel.System, x vector) *ncclmodel.System {
 	return &s
 }
 
-// regress replaces the constants of f.system by those that fit the points best.
+// regress replaces the constants of f.system by those that fit the points best. A large peak counts as much as half of
+// an average run, or many slow medium sizes would give a rate that the peak exceeds.
 func (f *ncclFit) regress(deviations vector) {
+	const large = 256 << 20
+	points, peaks := slices.Clone(f.points), f.peaks()
+	for _, p := range peaks {
+		if p.Bytes >= large && f.domainsOf(&p) > 2 { // on two, the peak does not determine the network
+			points = append(points, slices.Repeat([]ncclPoint{p}, len(f.points)/len(peaks)/2)...)
+		}
+	}
 	var x vector
-	x, f.covariance = robustFit(len(f.points), deviations, func(x vector, residuals []float64) {
+	x, f.covariance = robustFit(len(points), deviations, func(x vector, residuals []float64) {
 		s := scaled(f.system, x)
-		for i := range f.points {
-			residuals[i] = f.residual(s, &f.points[i])
+		for i := range points {
+			residuals[i] = points[i].residualOn(s)
 		}
 	})
 	f.system = *scaled(f.system, x)
-}
-
-// source says what the model was fitted to.
-func (f *ncclFit) source() string {
-	if len(f.points) == 0 {
-		return "pair tests"
-	}
-	return textfmt.Count(len(f.points), "measured case") + " on up to " + textfmt.Count(f.nodes, "node")
-}
-
-// parameters lists the fitted constants.
-func (f *ncclFit) parameters() string {
-	s := &f.system
-	latency := func(index int, us float64) string {
-		if math.Sqrt(f.covariance[index][index]) > 0.8*latencyDeviation { // the results say little about it
-			return shortTimes(us*1e-6) + " (assumed)"
-		}
-		return shortTimes(us * 1e-6)
-	}
-	parts := []string{latency(4, s.Links.Overhead) + " per collective"}
-	if s.Domain > 1 {
-		parts = append(parts, fmt.Sprintf("NVLink %s GB/s and %s per hop",
-			threeDigits(s.NVLinkGBps*s.Links.NVLinkEfficiency), latency(2, s.Links.NVLinkLatency)))
-	}
-	if !f.noNetwork {
-		parts = append(parts, fmt.Sprintf("network %s GB/s per node and %s per hop",
-			threeDigits(float64(s.NICs)*s.NICGBps*s.Links.NICEfficiency), latency(3, s.Links.NICLatency)))
-	}
-	return strings.Join(parts, "; ")
 }

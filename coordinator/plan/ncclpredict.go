@@ -20,8 +20,25 @@ type measuredRun []ncclPoint
 // the model has on published measurements.
 const trustedDoublings = 3
 
-// predict returns the fitted model's time, corrected by what the model missed in the nearest measurements.
+// predict returns the prediction of the fitted cluster, with a range that covers its rivals.
 func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
+	var all []Prediction
+	for _, fit := range append([]*ncclFit{f}, f.rivals...) {
+		p, err := fit.predictAlone(op, asked, nodes, g)
+		if err != nil {
+			return p, err
+		}
+		all = append(all, p)
+	}
+	all[0].cover(all[1:])
+	if g.Ranks == 0 {
+		f.coverLargerSizes(&all[0])
+	}
+	return all[0], nil
+}
+
+// predictAlone returns the fitted model's time, corrected by what the model missed in the nearest measurements.
+func (f *ncclFit) predictAlone(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
 	m := f.machine
 	p := m.newPrediction(op, asked, nodes, g)
 	if f.noNetwork && (p.Ranks > m.NVLink.Domain || g.Domains > 1) {
@@ -29,7 +46,8 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 		if f.rackGPUs > 0 {
 			why += fmt.Sprintf(", to judge by their rates (the GPU %q is unlisted)", textfmt.SanitizeCell(f.unlistedGPU))
 		}
-		return p, fmt.Errorf("%w: %s: %s; measure more nodes, or add a description or --profile", ErrRequest, textfmt.Count(nodes, "node"), why)
+		return p, fmt.Errorf("%w: %s: %s; measure more nodes, or add --network, --profile or a description",
+			ErrRequest, textfmt.Count(nodes, "node"), why)
 	}
 	system := f.system
 	system.Group, system.Leaf.Placement = g, cmp.Or(system.Leaf.Placement, ncclmodel.Packed)
@@ -44,7 +62,7 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 	// All of these are logarithms of factors on the time. novelty is the share of the model's own error that applies.
 	correction, scatter, novelty := 0.0, Range{}, 1.0
 	if len(runs) > 0 {
-		correction, scatter = correct(runs, model.Choice, asked, nodes)
+		correction, scatter = correct(runs, asked, nodes)
 		nearest := runs[len(runs)-1]
 		unlike := f.latencyShareChange(nearest, asked)
 		correction *= 1 - unlike
@@ -61,6 +79,10 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 	if m.Leaf.Placement == "" && (nodes > f.nodes || thinner) { // the measurements do not show what scattering costs
 		system.Leaf.Placement = ncclmodel.Scattered
 		p.High *= max(1, system.Estimate(op, p.Bytes, nodes).Seconds/model.Seconds)
+	}
+	hasMoreRanks := len(runs) == 0 || nodes > runs[len(runs)-1][0].Nodes
+	if op == collectives.SendRecv && hasMoreRanks && cmp.Or(g.Domains, system.Domains(nodes)) > 1 {
+		p.High = max(p.High, p.High*model.Shares.Latency+ncclmodel.OneChannelSeconds(p.Bytes))
 	}
 	p.boundBy(f.lineRates, g)
 	if novelty == 1 {
@@ -96,8 +118,8 @@ func (f *ncclFit) runsLike(op collectives.Op, nodes int) (runs []measuredRun) {
 
 // correct returns the residual to expect for a case, and by how much the residuals around it are lower and higher.
 // On measured nodes it reproduces the measurements. Elsewhere NCCL changes its algorithm at other sizes, so it takes
-// the median of the nearest sizes that had the same algorithm and protocol.
-func correct(runs []measuredRun, choice ncclmodel.Choice, bytes int64, nodes int) (residual float64, scatter Range) {
+// the median of the nearest sizes.
+func correct(runs []measuredRun, bytes int64, nodes int) (residual float64, scatter Range) {
 	first, last := runs[0], runs[len(runs)-1]
 	var near []ncclPoint
 	if first[0].Nodes == nodes {
@@ -108,11 +130,11 @@ func correct(runs []measuredRun, choice ncclmodel.Choice, bytes int64, nodes int
 			residual += (b.residual - a.residual) * logShare(float64(a.Bytes), float64(bytes), float64(b.Bytes))
 		}
 	} else {
-		near = slices.Concat(last.withChoice(choice, bytes), first.around(bytes, nearSizes), last.around(bytes, nearSizes))
-		residual = last.expectedResidual(choice, bytes)
+		near = slices.Concat(first.around(bytes, nearSizes), last.around(bytes, nearSizes))
+		residual = medianResidual(last.around(bytes, nearSizes))
 		if first[0].Nodes < nodes && nodes < last[0].Nodes {
 			share := logShare(float64(first[0].Nodes), float64(nodes), float64(last[0].Nodes))
-			residual = share*residual + (1-share)*first.expectedResidual(choice, bytes)
+			residual = share*residual + (1-share)*medianResidual(first.around(bytes, nearSizes))
 		}
 	}
 	for _, p := range near {
@@ -131,28 +153,6 @@ func medianResidual(points []ncclPoint) float64 {
 
 // nearSizes is the factor within which sizes count as near.
 const nearSizes = 4
-
-// expectedResidual returns the residual of an algorithm and protocol. Other sizes can show that it is slower than
-// modelled, but only this size can show that it is faster.
-func (r measuredRun) expectedResidual(choice ncclmodel.Choice, bytes int64) float64 {
-	return max(medianResidual(r.withChoice(choice, bytes)), min(0, medianResidual(r.around(bytes, nearSizes))))
-}
-
-// withChoice returns the points that ran with an algorithm and protocol, around the size that is nearest to bytes.
-// If there are none, it returns those of the algorithm with other protocols, or else those around bytes. LL is for
-// such small sizes that it says nothing about the others.
-func (r measuredRun) withChoice(choice ncclmodel.Choice, bytes int64) []ncclPoint {
-	same := slices.DeleteFunc(slices.Clone(r), func(p ncclPoint) bool { return p.choice != choice })
-	if len(same) == 0 {
-		same = slices.DeleteFunc(slices.Clone(r), func(p ncclPoint) bool {
-			return p.choice.Algorithm != choice.Algorithm || p.choice.Protocol == ncclmodel.LL
-		})
-	}
-	if len(same) == 0 {
-		return r.around(bytes, nearSizes)
-	}
-	return same.around(min(max(bytes, same[0].Bytes), same[len(same)-1].Bytes), nearSizes)
-}
 
 // around returns the points within a factor of a size, and at least the size's own or its neighbours.
 func (r measuredRun) around(bytes, factor int64) []ncclPoint {

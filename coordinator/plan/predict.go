@@ -29,6 +29,7 @@ type Prediction struct {
 type Term struct {
 	Name  string
 	Share float64
+	links []string // in the model of NCCL: those that the name stands for
 }
 
 // Predict predicts the time of a collective of the given size with one algorithm.
@@ -121,6 +122,9 @@ func (s *study) terms() ([]perturbation, error) {
 	if s.m.Measured == nil {
 		inside, outside = "NVLink", "NIC"
 	}
+	if s.m.networkOnly(s.nodes) {
+		outside = "links in or between nodes"
+	}
 	var terms []perturbation
 	for _, t := range []struct {
 		there bool
@@ -150,7 +154,7 @@ func shares(terms []perturbation, seconds float64, slow []float64) (all []Term) 
 	sum := 0.0
 	for i, t := range terms {
 		if share := (slow[i] - seconds) / seconds / epsilon; share >= 0.005 {
-			all = append(all, Term{t.name, share})
+			all = append(all, Term{Name: t.name, Share: share})
 			sum += share
 		}
 	}

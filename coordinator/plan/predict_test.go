@@ -134,7 +134,7 @@ func TestFastestIsTheLeast(t *testing.T) {
 // A prediction converts to a valid result that is marked as predicted.
 func TestRecord(t *testing.T) {
 	p := Prediction{Op: collectives.AllGather, Algorithm: "ring", Nodes: 2, Ranks: 4, Bytes: 4096, Seconds: 2, Low: 1, High: 3,
-		Terms: []Term{{"NIC", 0.9}}, Extrapolated: []string{"4 ranks are more than twice the measured 1"}}
+		Terms: []Term{{Name: "NIC", Share: 0.9}}, Extrapolated: []string{"4 ranks are more than twice the measured 1"}}
 	r := p.Record("id", "predicted by busbw test", time.Unix(1, 0))
 	if err := r.Check(); err != nil || !r.IsPrediction() || r.Count != 256 || r.Redop != "" {
 		t.Errorf("%v, %+v", err, r)

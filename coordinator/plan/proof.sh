@@ -14,8 +14,8 @@ row() { # row LABEL FILE… prints one row of the table
   awk -v what="$what" '
     /^fitted/ { fitted = $2; predicted = $NF }
     $1 == "all" { median = $3 " " $4; within = $5 " " $6 }
-    /known to/ { known = $8 " " $9 }
-    /lie in the predicted/ { inside = $1 " of " $3 }
+    /uncertain by/ { known = $7 " " $8 }
+    /within the predicted/ { inside = $1 " of " $3 }
     END { printf "| %s | %s | %s | %s | %s | %s | %s |\n", what, fitted, predicted, median, within, known, inside }' "$out/check.txt"
 }
 measure() { # measure NAME ARG… runs busbw run with the arguments

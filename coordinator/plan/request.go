@@ -157,7 +157,7 @@ func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Desi
 			d.machine = d.like.machine
 		}
 	default:
-		d.machine, err = Calibrate(results, c)
+		d.machine, err = calibrate(results, c, q.Cluster)
 	}
 	if err != nil {
 		return nil, err
@@ -167,11 +167,17 @@ func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Desi
 	if whatIf && len(results) > 0 {
 		d.links = c.lineRates()
 	}
-	d.basis = d.describe(c != nil)
+	d.basis = d.describe(c.isDescribed())
 	return d, nil
 }
 
-func (c *Cluster) statesRates() bool { return c != nil && c.NVLink.GBps.isSet() && c.NIC.GBps.isSet() }
+// statesRates reports whether the rates of c can be compared with those of another design.
+func (c *Cluster) statesRates() bool {
+	return c != nil && (c.NVLink.GBps.isSet() || c.fromResults) && c.NIC.GBps.isSet()
+}
+
+// isDescribed reports whether the nodes are those of a description or a profile. c may be nil.
+func (c *Cluster) isDescribed() bool { return c != nil && !c.fromResults }
 
 // cases validates the request for a design, and returns its cases as predictions without times.
 func (q *Request) cases(d *Design) ([]Series, error) {
@@ -219,7 +225,7 @@ func (q *Request) nodeCounts(d *Design) []int {
 	}
 	m := d.machine
 	var counts []int
-	if q.Cluster == nil && q.WhatIf == nil {
+	if !q.Cluster.isDescribed() && q.WhatIf == nil {
 		counts = q.measuredCounts(d)
 	}
 	if q.Curve && q.WhatIf == nil {

@@ -15,13 +15,14 @@ var ErrTooLarge = errors.New("too many steps to simulate")
 
 // study is one case, prepared for simulation in several scenarios.
 type study struct {
-	m         *Machine
-	op        collectives.Op
-	algorithm string
-	bytes     int64
-	nodes     int
-	pieces    int     // 0 until the study is prepared
-	estimate  float64 // seconds by formula; 0: no formula
+	m          *Machine
+	op         collectives.Op
+	algorithm  string
+	bytes      int64
+	nodes      int
+	pieces     int     // 0 until the study is prepared
+	estimate   float64 // seconds by formula; 0: no formula
+	correction float64 // factor on the simulated time; see corrections
 	// If morePieces is not 0, only fewPieces and morePieces pieces are simulated. Once the pipeline is full, each
 	// further piece adds the same time.
 	fewPieces, morePieces int
@@ -58,8 +59,12 @@ func (m *Machine) estimateStudy(op collectives.Op, algorithm string, bytes int64
 	if err != nil {
 		return nil, err
 	}
-	s := &study{m: m, op: op, algorithm: algorithm, bytes: bytes, nodes: nodes}
+	s := &study{m: m, op: op, algorithm: algorithm, bytes: bytes, nodes: nodes, correction: 1}
+	if m.Measured != nil {
+		s.correction = m.Measured.corrections.factor(caseKey{caseName(op, algorithm), nodes, nodes * m.GPUs, bytes})
+	}
 	s.estimate, _ = m.layout(nodes, f).Estimate(op, algorithm, bytes, m.Chunk, m.Channels)
+	s.estimate *= s.correction
 	return s, nil
 }
 
@@ -182,6 +187,7 @@ func (s *study) time(e scenario, change func(*collectives.Fabric)) (float64, err
 
 // timeWithin is like time, but returns collectives.ErrSlower if the time exceeds limit seconds.
 func (s *study) timeWithin(limit float64, e scenario, change func(*collectives.Fabric)) (float64, error) {
+	limit /= s.correction
 	t, err := s.simulateNodes(s.simulatedNodes(), limit, e, change)
 	if err != nil {
 		return 0, err
@@ -196,7 +202,7 @@ func (s *study) timeWithin(limit float64, e scenario, change func(*collectives.F
 	if t > limit { // extrapolation can exceed the limit
 		return 0, collectives.ErrSlower
 	}
-	return t, nil
+	return t * s.correction, nil
 }
 
 // simulateNodes simulates the case on a number of nodes.

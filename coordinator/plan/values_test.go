@@ -171,7 +171,8 @@ func TestValuesOfStoredScopes(t *testing.T) {
 
 func TestValuesOfAStoredPrediction(t *testing.T) {
 	p := Prediction{Op: collectives.ReduceScatter, Algorithm: "ring", Nodes: 3, Ranks: 24, Bytes: 960, Asked: 1000,
-		Seconds: 4, Low: 2, High: 16, Terms: []Term{{"NIC", 0.6}, {"NVLink", 0.3}}, Extrapolated: []string{"far"}, Note: "note"}
+		Seconds: 4, Low: 2, High: 16, Terms: []Term{{Name: "NIC", Share: 0.6}, {Name: "NVLink", Share: 0.3}},
+		Extrapolated: []string{"far"}, Note: "note"}
 	faster := p
 	faster.Seconds, faster.Low, faster.High = 2, 1.5, 4
 	design := func(name string, p Prediction) *Design {

@@ -9,6 +9,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -163,7 +164,7 @@ type Outcome struct {
 	GBps    float64 // busbw; the best of repeated measurements
 	OnNCCL  bool
 
-	Channels Channels // of all blocks of its result
+	Channels ncclpath.Path // of all blocks of its result
 
 	// These are set if a limit that needs NVLS is missed.
 	MayBeRings bool    // nothing shows that NVLS ran, and the other limits are reached
@@ -186,7 +187,7 @@ func (a *Acceptance) Outcomes(chosen func(*Limit) bool) (out [][]Outcome) {
 		var outcomes []Outcome
 		for _, g := range l.pick(measurements, true) {
 			o := Outcome{Limit: l, Finding: p.judgeMeasurement(l, &g), Op: g.op, Hosts: g.hosts, GBps: g.gbps, OnNCCL: g.result.OnNCCL()}
-			o.Channels = ChannelsOf(g.result.Effective)
+			o.Channels = ncclpath.Of(g.result.Effective)
 			if l.NVLS && o.Finding.Verdict == record.Fail {
 				o.MayBeRings, o.RingGBps = p.mayBeRings(l, &g, ofGroup[g.group]), ringGBps(ofGroup[g.group])
 			}
@@ -202,7 +203,7 @@ func (a *Acceptance) Outcomes(chosen func(*Limit) bool) (out [][]Outcome) {
 func (a *Acceptance) NetworkOutcomes(results []record.Result) (out []Outcome) {
 	p := cmp.Or(a.Profile, &Profile{})
 	for _, g := range p.measurements(results, nil, false) {
-		o := Outcome{Op: g.op, Hosts: g.hosts, GBps: g.gbps, OnNCCL: true, Channels: ChannelsOf(g.result.Effective)}
+		o := Outcome{Op: g.op, Hosts: g.hosts, GBps: g.gbps, OnNCCL: true, Channels: ncclpath.Of(g.result.Effective)}
 		o.Finding = record.Finding{ID: findingid.Limit, Verdict: record.Pass, Nodes: g.hosts, Got: textfmt.Speed(g.gbps), Want: "no limit",
 			Measured: record.Measured{Test: g.result.Op, Unit: "GB/s", Value: g.gbps}}
 		SetCollective(&o.Finding.Measured, g.result, g.nodes)

@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -32,7 +33,8 @@ func (p *Profile) fromHardware(found Found) *Profile {
 	g := found.gpus
 	var groups, title []string
 	if g.count > 0 {
-		out.GPUs = &GPUs{Count: g.count, Product: regexp.QuoteMeta(g.model), NVLinks: g.up, Source: asFound}
+		product := strings.Join(sliceutil.Map(found.models(), regexp.QuoteMeta), "|")
+		out.GPUs = &GPUs{Count: g.count, Product: product, NVLinks: g.up, Source: asFound}
 	}
 	known := builtinWhere(func(b *Profile) bool { return len(b.Include) > 0 && b.NICs.Fabric == "" && b.hasGPUs(g) })
 	if known != nil {
@@ -50,7 +52,7 @@ func (p *Profile) fromHardware(found Found) *Profile {
 		out.NICs = &NICs{Count: 1, Gbps: found.Network.Gbps, Source: asFound}
 	}
 	if out.GPUs != nil {
-		title = append(title, fmt.Sprintf("%d × %s", out.GPUs.Count, textfmt.OneLine(g.model)))
+		title = append(title, fmt.Sprintf("%d × %s", out.GPUs.Count, textfmt.OneLine(strings.Join(found.models(), " or "))))
 		if g.count == 0 { // results show only the model
 			title[0] = "an assumed " + title[0]
 		}
@@ -89,8 +91,8 @@ func (p *Profile) hasGPUs(g gpuSet) bool {
 	return p.GPUs.fits(g.model) && (g.count == 0 || g.count == p.GPUs.Count) && sameLinks
 }
 
-// Fitting returns the name of a built-in profile that has limits for the hardware, or else Auto. It returns "" for nodes
-// without GPUs and RDMA ports.
+// Fitting returns the name of a built-in profile that has limits for the hardware, or else Auto. It returns "" if Auto
+// has none either, as for PCIe cards on plain Ethernet.
 func Fitting(found Found) string {
 	n := found.Network
 	p := builtinWhere(func(p *Profile) bool {
@@ -108,7 +110,7 @@ func Fitting(found Found) string {
 	switch {
 	case p != nil:
 		return p.Name
-	case n.Ports == 0 && found.gpus.count == 0:
+	case len(NewAuto().For(found).Limits) == 0:
 		return ""
 	}
 	return Auto
@@ -120,13 +122,17 @@ func (p *Profile) HardwareWarnings() (out []record.Finding) {
 	if p == nil || p.NICs == nil {
 		return nil
 	}
-	add := func(subject, got, want, remedy string) {
+	add := func(byDesign bool, subject, got, want, remedy string) {
 		out = append(out, record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: subject,
 			Got: got, Want: want, Remedy: remedy})
+		if byDesign {
+			out[len(out)-1].State = record.ByDesign
+		}
 	}
 	const ifOrdered = "; if that is what was ordered, state it with --network"
 	if p.AsFound && !p.isOrdered() && len(p.found.down) > 0 {
-		add("ports beside GPUs", "down on all nodes: "+textfmt.Some(p.found.down), "all up",
+		needsAll := p.found.gpus.nearNICs || !hardware.GPUOf(p.found.gpus.model).MayBeCard()
+		add(!needsAll, "ports beside GPUs", "down on all nodes: "+textfmt.Some(p.found.down), "all up",
 			"check their cables and switches"+ifOrdered)
 	}
 	n := p.networkFor(p.found.Network)
@@ -137,10 +143,11 @@ func (p *Profile) HardwareWarnings() (out []record.Finding) {
 	admitsSeveral, pathAllowsMore := p.AsFound || p.NICs.Assumed != "", n.PathGbps == 0 || n.PathGbps >= n.MaxGbps
 	switch {
 	case n.PathGbps > 0 && n.PathGbps < card:
-		add("PCIe paths of the NICs", fmt.Sprintf("%g Gb/s on most nodes, which lowers the limits", n.PathGbps),
+		isSound := !n.TrainedDown && p.found.Network.PathGbps >= p.MinSlotGbps()
+		add(isSound, "PCIe paths of the NICs", fmt.Sprintf("%g Gb/s on most nodes, which lowers the limits", n.PathGbps),
 			fmt.Sprintf("the %g Gb/s of a NIC's ports", card), "check the width and generation of the slots, and the BIOS (busbw check)")
 	case !p.isOrdered() && card < n.MaxGbps && (admitsSeveral || pathAllowsMore):
-		add("rate of the ports", fmt.Sprintf("%g Gb/s per NIC on most nodes, so they may have trained down", card),
+		add(true, "rate of the ports", fmt.Sprintf("%g Gb/s per NIC on most nodes, so they may have trained down", card),
 			fmt.Sprintf("the %g Gb/s that such a NIC can reach", n.MaxGbps), "check the cables and the speed of the switch ports"+ifOrdered)
 	}
 	return out

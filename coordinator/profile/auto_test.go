@@ -105,8 +105,9 @@ func TestFittingNeedsTheLinkLayer(t *testing.T) {
 }
 
 func TestFittingWithOneKindOfDevice(t *testing.T) {
-	expectThat(t, "only GPUs", Auto, Fitting(Found{gpus: gpuSet{model: "NVIDIA L40S", count: 8}}))
-	expectThat(t, "only ports", Auto, Fitting(Found{Network: record.Network{Ports: 1}}))
+	expectThat(t, "GPUs without limits", "", Fitting(Found{gpus: gpuSet{model: "NVIDIA L40S", count: 8}}))
+	expectThat(t, "a known board", Auto, Fitting(Found{gpus: h100Board()}))
+	expectThat(t, "only ports", Auto, Fitting(Found{Network: record.Network{Ports: 1, Gbps: 100}}))
 }
 
 func TestFittingWithoutDevices(t *testing.T) { expectThat(t, "no profile", "", Fitting(Found{})) }

@@ -2,11 +2,8 @@ package profile
 
 import "busbw/reports/conclusion"
 
-// The names of NCCL for NVLink between nodes.
-const (
-	MNNVLVariable  = conclusion.MNNVLVariable
-	mnnvlTransport = conclusion.MNNVLTransport
-)
+// MNNVLVariable turns NVLink between nodes off if it is 0.
+const MNNVLVariable = conclusion.MNNVLVariable
 
 // SocketsRemedy is the remedy if NCCL uses sockets on nodes whose RDMA ports work.
 const SocketsRemedy = "find out why NCCL does not use the RDMA ports: check NCCL_NET, NCCL_IB_DISABLE and NCCL_IB_HCA, " +
@@ -14,9 +11,3 @@ const SocketsRemedy = "find out why NCCL does not use the RDMA ports: check NCCL
 
 // MNNVLRemedy is the remedy if NCCL uses the network between nodes of one NVLink domain.
 const MNNVLRemedy = "check that nvidia-imex runs on every tray, that each rank sees an IMEX channel, and that NCCL_MNNVL_ENABLE is not 0"
-
-// Channels are the kinds of channel between nodes that NCCL has logged. Limits and conclusions classify them alike.
-type Channels = conclusion.Channels
-
-// ChannelsOf calls [conclusion.ChannelsOf].
-func ChannelsOf(effective map[string]string) Channels { return conclusion.ChannelsOf(effective) }

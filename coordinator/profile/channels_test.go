@@ -4,35 +4,10 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 )
 
-func TestChannelsOf(t *testing.T) {
-	network, sockets := Channels{Network: true}, Channels{Sockets: true}
-	for _, c := range []struct {
-		transports, provider string
-		want                 Channels
-	}{
-		{"", "", Channels{}},
-		{"P2P/CUMEM/read × 24, SHM/direct × 2", "", Channels{}},
-		{"P2P/MNNVL × 32", "efa", Channels{NVLink: true}},
-		{"NET/IB/0/GDRDMA × 4, P2P/MNNVL × 32", "", Channels{NVLink: true, Network: true}},
-		{"NET/IB/3 × 4", "", network}, // through another GPU (PXN), or without GPUDirect
-		{"NET/IBext_v8/0/GDRDMA/Shared × 4", "", network},
-		{"NET/Libfabric/0/GDRDMA × 4", "efa", network},
-		{"NET/AWS × 4", "", network}, // "NET/AWS Libfabric/0"
-		{"NET/OFI/1 × 4", "cxi", network},
-		{"NET/Libfabric/0 × 4", "tcp;ofi_rxm", sockets},
-		{"NET/AWS × 4", "sockets", sockets},
-		{"NET/IB/0 × 4", "tcp", network}, // the plugin was tried first
-		{"NET/Socket/0 × 4", "", sockets},
-		{"NET/FastSocket/0 × 4", "", sockets},
-		{"NET/IB/0 × 4/NET/Socket/0 × 4", "", Channels{Network: true, Sockets: true}}, // of two nodes
-	} {
-		if got := ChannelsOf(map[string]string{record.NCCLTransports: c.transports, record.LibfabricProvider: c.provider}); got != c.want {
-			t.Errorf("%q with %q: %+v, want %+v", c.transports, c.provider, got, c.want)
-		}
-	}
-}
+const mnnvlTransport = "P2P/MNNVL"
 
 func loggedOver(transports, op string, trays int, gbps float64) record.Result {
 	r := logRow(op, trays, 4*trays, 8<<30, gbps)
@@ -95,7 +70,7 @@ func TestLearnKeepsTheNetworkFromNVLink(t *testing.T) {
 		r.Seconds, r.Source = []float64{1}, "busbw"
 	}
 	both, alone := largestSizes([]record.Result{network, nvlink}), largestSizes([]record.Result{network})
-	if len(both) != 1 || len(both[0]) != 1 || !ChannelsOf(both[0][0].Effective).NVLink || len(alone) != 1 {
+	if len(both) != 1 || len(both[0]) != 1 || !ncclpath.Of(both[0][0].Effective).NVLink || len(alone) != 1 {
 		t.Errorf("from both %v, and from the network alone %v", both, alone)
 	}
 }

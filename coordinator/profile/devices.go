@@ -2,6 +2,7 @@ package profile
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 
 	"busbw/reports/record"
@@ -39,6 +40,7 @@ type DeviceType struct {
 	InGPU    bool
 	Bytes    int64
 	LineGBps float64
+	SlotGbps int // see record.DeviceSlotGbps; 0 if unknown
 }
 
 // DeviceTypeOf returns the DeviceType of a device test.
@@ -46,6 +48,9 @@ func DeviceTypeOf(r *record.Result) DeviceType {
 	key := DeviceType{Op: r.Op, Kind: r.Config[record.DeviceKind], InGPU: r.InGPU(), Bytes: r.Bytes}
 	if r.Limit != nil {
 		key.LineGBps = r.Limit.GBps
+	}
+	if text, ok := r.Config[record.DeviceSlotGbps]; ok {
+		key.SlotGbps, _ = strconv.Atoi(text) // an invalid one is unknown
 	}
 	return key
 }

@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -48,14 +49,14 @@ func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
 	return BetweenDomains
 }
 
-// ranOnlyOnNVLink reports whether NCCL has left the network idle in a measurement between nodes. If its log shows no channels,
+// ranOnlyOnNVLink reports whether NCCL has left the network idle in a measurement between nodes. If its log does not say,
 // that follows from the domain that the nodes report. If they report none, it follows from a rate that a tray's ports cannot carry.
 func (p *Profile) ranOnlyOnNVLink(g *measurement, domains map[string]string) bool {
 	if g.nodes < 2 || !g.result.OnNCCL() {
 		return false
 	}
-	if channels := ChannelsOf(g.result.Effective); channels != (Channels{}) {
-		return channels.OnlyNVLink()
+	if path := ncclpath.Of(g.result.Effective); path.NVLink || path.LeavesDomain() {
+		return path.OnlyNVLink()
 	}
 	if len(domains) > 0 {
 		return len(domainSizes(g.hosts, domains)) == 1
@@ -73,7 +74,7 @@ const (
 // excuseRack turns a missed limit inside a rack into a warning, if the test reaches the share of the network and may have
 // used it. Results do not name the racks, and a cloud may give a job its trays from several.
 func (p *Profile) excuseRack(f record.Finding, l *Limit, g *measurement) record.Finding {
-	if f.Verdict != record.Fail || l.Domain != InsideDomain || ChannelsOf(g.result.Effective).OnlyNVLink() {
+	if f.Verdict != record.Fail || l.Domain != InsideDomain || ncclpath.Of(g.result.Effective).OnlyNVLink() {
 		return f
 	}
 	shares := p.included(ringsGroup, allToAllGroup)
@@ -96,12 +97,11 @@ func (p *Profile) excuseRack(f record.Finding, l *Limit, g *measurement) record.
 // guessedMNNVLFindings is mnnvlFindings for results whose domains are a guess. Trays that would fit into one rack may still
 // be in several, so they only get a warning, unless a test has reached a limit inside a rack.
 func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.Finding {
-	if !inOneRack { // beside channels of the network, those of NVLink may all lie within trays
-		measurements = slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool {
-			channels := ChannelsOf(g.result.Effective)
-			return g.domain == InsideDomain && channels.NVLink && channels.LeaveNVLink()
-		})
-	}
+	measurements = slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool {
+		path := ncclpath.Of(g.result.Effective)
+		inSeveralRacks := path.MaxDomains > 1 || path.UsesNetwork() && !inOneRack
+		return g.domain == InsideDomain && path.NVLink && inSeveralRacks // excuseRack warns if that is slow
+	})
 	found := mnnvlFindings(measurements)
 	manyTrays := slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool { return g.domain != BetweenDomains })
 	if record.Worst(found) == record.Fail && !inOneRack && record.Worst(mnnvlFindings(manyTrays)) != record.Fail {
@@ -113,24 +113,68 @@ func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.F
 
 const (
 	mnnvlSubject = "NVLink between nodes"
-	mnnvlWant    = mnnvlTransport + " among the transports in NCCL's log"
+	mnnvlWant    = "NVLink between all nodes of a domain in NCCL's log"
 )
 
-// mnnvlFindings judges the transports that NCCL logged between nodes of one NVLink domain.
+// judgeDomains compares the NVLink domains that NCCL used with those that the nodes report. If they report none, any NVLink
+// between nodes passes. It returns Unknown without evidence.
+func judgeDomains(g *measurement) (v record.Verdict, got string) {
+	path := ncclpath.Of(g.result.Effective)
+	if path.MinDomains == 0 {
+		return judgeChannels(path, g.domain), g.result.Effective[record.NCCLTransports]
+	}
+	allowed := g.domains
+	if allowed == 0 && g.domain != "" {
+		allowed = g.nodes - 1
+	}
+	got = fmt.Sprintf("NCCL used %s for %d nodes", textfmt.Count(path.MinDomains, "NVLink domain"), g.nodes)
+	if g.domains > 0 {
+		got += fmt.Sprintf(", which report %d", g.domains)
+	}
+	switch {
+	case allowed == 0 || allowed >= g.nodes: // no two nodes are known to share a domain
+	case path.MinDomains > allowed:
+		return record.Fail, got
+	case path.MinDomains == path.MaxDomains: // otherwise, the result does not say which block has which number
+		return record.Pass, got
+	}
+	return record.Unknown, ""
+}
+
+// judgeChannels is judgeDomains for a result without the communicator's line, such as one of release 0.8.
+func judgeChannels(path ncclpath.Path, domain string) record.Verdict {
+	switch {
+	case domain == "":
+	case path.NVLink:
+		return record.Pass
+	case path.NoNVLink, domain == InsideDomain && path.UsesNetwork():
+		return record.Fail
+	}
+	return record.Unknown
+}
+
+// channelEvidence quotes the channels of a result, if NCCL logged any.
+func channelEvidence(r *record.Result) []record.Evidence {
+	if channels := r.Effective[record.NCCLTransports]; channels != "" {
+		return []record.Evidence{{From: "NCCL's channels", Value: channels}}
+	}
+	return nil
+}
+
+// mnnvlFindings judges whether NCCL used NVLink between the nodes of each NVLink domain.
 func mnnvlFindings(measurements []measurement) []record.Finding {
 	f := record.Finding{ID: findingid.Limit, Verdict: record.Pass, Subject: mnnvlSubject, Want: mnnvlWant}
 	without := map[string]bool{}
 	for _, g := range measurements {
-		transports := g.result.Effective[record.NCCLTransports]
-		switch {
-		case g.domain == "" || transports == "":
-		case !ChannelsOf(g.result.Effective).NVLink:
-			f.Verdict, f.Got = record.Fail, transports
+		switch verdict, got := judgeDomains(&g); {
+		case verdict == record.Unknown:
+		case verdict == record.Fail:
+			f.Verdict, f.Got, f.Evidence = record.Fail, got, channelEvidence(g.result)
 			for _, n := range g.hosts {
 				without[n] = true
 			}
 		case f.Got == "":
-			f.Got = transports
+			f.Got, f.Evidence = got, channelEvidence(g.result)
 		}
 	}
 	if f.Got == "" {

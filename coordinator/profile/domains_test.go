@@ -25,7 +25,8 @@ func TestTransportsOfTraysInUnknownRacks(t *testing.T) {
 		{"beside the network, it may lie within trays", "", false, []measurement{traysOver(InsideDomain, "NET/IB, P2P/MNNVL")}},
 		{"few trays may be in several racks", ":warn", false, []measurement{nvlink, network, nvlink}},
 		{"unless another test shows one rack", ":fail", true, []measurement{network}},
-		{"many trays must share racks", ":fail", false, []measurement{traysOver(BetweenDomains, "NET/IB")}},
+		{"many trays must share racks", ":fail", false, []measurement{traysOver(BetweenDomains, "NET/IB, P2P/CUMEM")}},
+		{"NVLSTree logs only the network", "", false, []measurement{traysOver(BetweenDomains, "NET/IB")}},
 		{"many trays use NVLink, and few do not", ":warn", false, []measurement{traysOver(BetweenDomains, "P2P/MNNVL"), network}},
 	} {
 		expectThat(t, c.rule, c.want, foundAs(findingid.Limit, guessedMNNVLFindings(c.logged, c.inOneRack)...))
@@ -100,4 +101,27 @@ func TestKnownDomains(t *testing.T) {
 	expectValues(t, "[:pass] [:fail] [:unknown]", over(InsideDomain, mnnvlTransport), over(InsideDomain, "NET/IB"), over(InsideDomain, ""))
 	in.Nodes = in.Nodes[:1]
 	expectValues(t, "[]", over("", ""))
+}
+
+func TestDomainsOfACommunicator(t *testing.T) {
+	for _, c := range []struct {
+		rule, domain    string
+		nodes, reported int
+		logged          string
+		want            record.Verdict
+	}{
+		{"two racks", BetweenDomains, 36, 2, "2", record.Pass},
+		{"a detached tray", BetweenDomains, 36, 2, "3", record.Fail},
+		{"racks that are too small for a limit", "", 8, 2, "3", record.Fail},
+		{"each tray in its own rack", "", 2, 2, "2", record.Unknown},
+		{"another block spans two racks", InsideDomain, 4, 1, "2/1", record.Unknown},
+		{"a log does not show its racks", BetweenDomains, 36, 0, "35", record.Pass},
+		{"a log without NVLink between trays", BetweenDomains, 36, 0, "36", record.Fail},
+		{"a log that turns it off", "", 36, 0, "36", record.Unknown},
+	} {
+		r := &record.Result{Effective: map[string]string{record.NCCLNodes: c.logged}}
+		if got, _ := judgeDomains(&measurement{result: r, domain: c.domain, nodes: c.nodes, domains: c.reported}); got != c.want {
+			t.Errorf("%s: %s, want %s", c.rule, got, c.want)
+		}
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
@@ -90,7 +91,7 @@ func largestSizes(results []record.Result) [][]record.Result {
 	}
 	largest := map[key][]record.Result{}
 	// A limit does not say which link it is for, so one that was learned from both would fit neither.
-	anyOverNVLink := slices.ContainsFunc(results, func(r record.Result) bool { return r.Nodes > 1 && ChannelsOf(r.Effective).NVLink })
+	anyOverNVLink := slices.ContainsFunc(results, func(r record.Result) bool { return r.Nodes > 1 && ncclpath.Of(r.Effective).NVLink })
 	for _, r := range results {
 		if !isLearnable(&r) || anyOverNVLink && r.Config[MNNVLVariable] == "0" {
 			continue
@@ -138,6 +139,9 @@ func learnPairs(name string, results []record.Result, add func(Limit, []float64,
 		}
 		if slices.Contains(links(), kind.Link) {
 			l.Link = kind.Link
+		}
+		if qps := pairs.QueuePairs(results); qps > 1 {
+			l.QueuePairs = min(qps, maxQueuePairs)
 		}
 		if kind.Link == record.LinkNCCL {
 			l.Engine = record.NCCLEngine

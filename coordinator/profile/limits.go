@@ -50,6 +50,7 @@ func (p *Profile) PairLimits(link, memory string, bytes int64) pairs.Limits {
 		if !x.appliesToPairs(link, memory, bytes) {
 			continue
 		}
+		l.QueuePairs = max(l.QueuePairs, x.QueuePairs)
 		switch x.Test {
 		case PairTest:
 			l.GBps, l.OfPort = x.Value(), x.Percent.Port > 0
@@ -133,11 +134,11 @@ func (p *Profile) judgeMeasurement(l *Limit, g *measurement) record.Finding {
 	f := p.finding(&at, node, g.gbps)
 	SetCollective(&f.Measured, g.result, g.nodes)
 	if l.Mean {
-		f.Measured.Heading += ", mean of sizes"
+		f.Measured.AddCondition("mean of sizes")
 		f.Measured.MinBytes = int64(l.Bytes)
 	}
 	if l.Scope == record.CrossScope || l.Domain != "" {
-		f.Measured.Heading += ", " + strings.TrimSpace(l.Scope+" "+l.Domain)
+		f.Measured.AddCondition(strings.TrimSpace(l.Scope + " " + l.Domain))
 	}
 	if node != "" {
 		f.Device.Class = record.GPUs
@@ -261,14 +262,15 @@ func SetCollective(m *record.Measured, r *record.Result, nodes int) {
 	m.Heading, m.Network = fmt.Sprintf("%s %s", r.Op, size), nodes > 1
 	if m.Network {
 		m.Heading += fmt.Sprintf(", %d nodes", nodes)
+		m.Collective = record.CollectiveTest{Op: r.Op, Size: size.String(), Nodes: nodes}
 	}
 	if r.InGPU() {
 		m.Op, m.Bytes, m.Ranks = r.Op, int64(size), r.Ranks
 	} else {
-		m.Heading += ", host memory"
+		m.AddCondition("host memory")
 	}
 	if r.Engine != record.NCCLEngine {
-		m.Heading += ", native"
+		m.AddCondition("native")
 	}
 }
 

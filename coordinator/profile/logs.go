@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
@@ -81,9 +82,7 @@ func (p *Profile) doubtGPUCount(f record.Finding, l *Limit, g *measurement) reco
 	}
 	f.Got += fmt.Sprintf(", taken as %d of a node's %d GPUs", used, p.GPUs.Count)
 	n := p.networkFor(p.found.Network)
-	// An assumed network is that of the board, and no GPU has more than the fastest port.
-	mayBeAll := p.AsFound && p.AssumedNetwork() == "" && totalGbps(n) <= float64(used)*hardware.FastestPortGbps()
-	if f.Verdict == record.Fail || !mayBeAll {
+	if f.Verdict == record.Fail || !p.mayBeAllGPUs(used, n) {
 		return f
 	}
 	smaller, share := *p, *l
@@ -95,6 +94,24 @@ func (p *Profile) doubtGPUCount(f record.Finding, l *Limit, g *measurement) reco
 		f.Got += fmt.Sprintf(", but a node of only %d would fail its limit of %.6g GB/s", used, least.Value())
 	}
 	return f
+}
+
+// mayBeAllGPUs reports whether a node with network n may have only so many GPUs. An assumed network is that of the
+// board, and no GPU has more than the fastest port.
+func (p *Profile) mayBeAllGPUs(gpus int, n record.Network) bool {
+	return p.AsFound && p.AssumedNetwork() == "" && totalGbps(n) <= float64(gpus)*hardware.FastestPortGbps()
+}
+
+// StatedNetwork returns the ports of --network that belong to so many of a node's GPUs. Without that flag, it has none.
+func (p *Profile) StatedNetwork(gpus int) record.Network {
+	if !p.isOrdered() {
+		return record.Network{}
+	}
+	n := p.NICs.network()
+	if p.GPUs != nil && gpus < p.GPUs.Count && !p.mayBeAllGPUs(gpus, n) {
+		n.Ports = (n.Ports*gpus + p.GPUs.Count - 1) / p.GPUs.Count
+	}
+	return n
 }
 
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
@@ -155,7 +172,7 @@ func (p *Profile) unjudgedOverNVLink(measurements []measurement, judged map[test
 		if !judged[testOf(g.result)] {
 			f := p.withoutLimit(g.result)
 			f.Got = "not judged: it ran only on NVLink, and its limit is for the network"
-			if !ChannelsOf(g.result.Effective).NVLink {
+			if !ncclpath.Of(g.result.Effective).NVLink {
 				f.Got = "not judged: it is faster than the ports of a tray, so it is taken as NVLink, and its limit is for the network"
 			}
 			f.Remedy = "to measure the network, repeat the test with " + MNNVLVariable + "=0"
@@ -174,6 +191,10 @@ func (p *Profile) withoutLimit(r *record.Result) record.Finding {
 	f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Got: "not judged: no limit applies", Want: p.limitsFor(r),
 		Subject: strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", "),
 		Remedy:  "measure under the conditions of a limit; busbw profile show lists them"}
+	m := record.MergeLaunches([]record.Result{*r})
+	if share, ok := m.Share(); ok && m.Limit.IsLineRate() {
+		f.Got += "; it reaches " + textfmt.Percent(share) + " of the line rate"
+	}
 	if r.Error != "" || r.HasWrongData() {
 		f.Got = "not judged: the test failed"
 	}

@@ -23,6 +23,7 @@ type measurement struct {
 	nodes   int
 	guessed bool   // nodes follows from the profile's GPUs per node
 	domain  string // InsideDomain, BetweenDomains, or "" if neither limit can hold
+	domains int    // how many NVLink domains its nodes report; 0 if unknown
 	group   string // equal for the measurements of one group, at all sizes
 	bytes   int64
 	gbps    float64
@@ -46,6 +47,7 @@ func (p *Profile) measurements(results []record.Result, domains map[string]strin
 		for _, g := range p.groupsOf(r, op) {
 			g.result, g.op, g.bytes = r, op, r.RequestedBytes()
 			g.domain = p.domainOf(&g, domains)
+			g.domains = len(domainSizes(g.hosts, domains))
 			g.onlyNVLink = p.ranOnlyOnNVLink(&g, domains)
 			g.group = strings.Join(slices.Sorted(slices.Values(g.hosts)), "\x00")
 			if byRun {

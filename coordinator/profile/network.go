@@ -13,6 +13,7 @@ import (
 	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // Values of record.Network.Link and NICs.Fabric for AWS's Elastic Fabric Adapter, of which the kernel knows no link layer.
@@ -69,6 +70,9 @@ type Found struct {
 	Network record.Network // without Ports if only their rate is known
 	gpus    gpuSet
 	down    []string // data NICs that are down on all nodes
+	cards   []string // the GPU models, if they are several kinds of card
+
+	portsAtOnce int // the most ports of a node that a pair test loads together
 }
 
 // gpuSet describes the GPUs of a node. Results show only the model.
@@ -97,7 +101,10 @@ func FoundInTopologies(nodes []record.Topology) Found {
 		}
 	}
 	found.gpus = typical(byModel[found.gpus.model], func(g gpuSet) float64 { return float64(1000*g.count + g.up) })
+	found.gpus.count = cmp.Or(FewestCards(nodes), found.gpus.count)
 	found.Network = typicalNetwork(networks)
+	found.admitMixedCards(nodes)
+	found.portsAtOnce = cmp.Or(found.gpus.count, maxPorts) // one for each rank
 	return found
 }
 
@@ -106,6 +113,7 @@ func FoundInResults(results []record.Result) (found Found) {
 	for i := range results {
 		found.Network = cmp.Or(found.Network, results[i].Network)
 		found.gpus.model = cmp.Or(found.gpus.model, gpuModelOf(&results[i]))
+		found.portsAtOnce = max(found.portsAtOnce, railsAtOnce(&results[i]))
 	}
 	found.gpus.nearNICs = true // a test in GPU memory shows that it was meant
 	if found.Network.Ports > 0 {
@@ -116,6 +124,11 @@ func FoundInResults(results []record.Result) (found Found) {
 		found.Network.Gbps = step * math.Ceil(8*t.LineGBps/step)
 	}
 	return found
+}
+
+// railsAtOnce returns on how many rails a result has tested its first pair of nodes.
+func railsAtOnce(r *record.Result) int {
+	return sliceutil.Count(r.Pairs, func(p record.Pair) bool { return p.A == r.Pairs[0].A && p.B == r.Pairs[0].B })
 }
 
 // typical returns the upper median of all by a key, or the zero value.
@@ -129,7 +142,8 @@ func typical[T any](all []T, key func(T) float64) (median T) {
 // typicalNetwork returns the typical ports, and the typical PCIe paths. A path that is unknown slows nothing.
 func typicalNetwork(all []record.Network) record.Network {
 	n := typical(all, totalGbps)
-	n.PathGbps = typical(all, func(n record.Network) float64 { return cmp.Or(n.PathGbps, math.Inf(1)) }).PathGbps
+	path := typical(all, func(n record.Network) float64 { return cmp.Or(n.PathGbps, math.Inf(1)) })
+	n.PathGbps, n.TrainedDown = path.PathGbps, path.TrainedDown
 	n.HostGbps = typical(all, func(n record.Network) float64 { return cmp.Or(n.HostGbps, math.Inf(1)) }).HostGbps
 	return n
 }
@@ -178,6 +192,7 @@ func networkOf(t *record.Topology, downOnAll []string) record.Network {
 // portOf returns the rates of a working NIC's ports.
 func portOf(x record.NIC) record.Network {
 	n := record.Network{Gbps: *x.Gbps, Link: x.Layer, MaxGbps: x.MaxGbps, PathGbps: math.Round(x.PathGbps * hardware.PCIeEfficiency)}
+	n.TrainedDown = x.TrainedDown
 	link := *x.Gbps
 	if len(x.Links) > 0 {
 		link = slices.Max(x.Links)

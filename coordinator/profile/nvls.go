@@ -7,6 +7,7 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/reduce"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 )
 
 // excludesNVLS reports whether the settings, the type or the reduction of a run keep NCCL from using NVLink SHARP.
@@ -38,11 +39,10 @@ func switchCanReduce(r *record.Result) bool {
 
 // ranNVLS reports whether a result shows that NCCL used NVLink SHARP.
 func ranNVLS(r *record.Result) bool {
-	namesNVLS := func(algorithms string) bool { return strings.Contains(strings.ToLower(algorithms), "nvls") }
 	allowed := strings.ToLower(r.Config["NCCL_ALGO"])
 	isOther := func(word string) bool { return !strings.HasPrefix(word, "nvls") }
 	forced := allowed != "" && !slices.ContainsFunc(strings.Split(allowed, ","), isOther)
-	return forced || namesNVLS(r.Effective[record.NCCLAlgorithm]) || r.Effective[record.NCCLRanNVLS] != ""
+	return forced || ncclpath.Of(r.Effective).Multicast
 }
 
 // NVLSRemedy is the remedy of a test that needs NVLS, and reaches only the rate of rings.

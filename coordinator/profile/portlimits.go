@@ -7,6 +7,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
@@ -91,7 +92,7 @@ func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 	if r.Error != "" || r.HasWrongData() || portTest(r) != l.Test || !l.appliesToPairs(r.Link, r.Memory, r.Bytes) {
 		return nil
 	}
-	if l.followsNetwork() && ChannelsOf(r.Effective).OnlyNVLink() { // no byte has crossed a port
+	if l.followsNetwork() && ncclpath.Of(r.Effective).OnlyNVLink() { // no byte has crossed a port
 		return nil
 	}
 	add := func(g portMeasurement, seconds float64) {

@@ -27,6 +27,9 @@ import (
 // maxLimits is the largest number of limits in a profile.
 const maxLimits = 1000
 
+// maxQueuePairs is the most that a connection has in a pair test.
+const maxQueuePairs = 16
+
 //go:embed profiles/*.yaml
 var profileFiles embed.FS
 
@@ -115,6 +118,7 @@ type Limit struct {
 	MeasureAt Size `yaml:"measure_at,omitempty"` // the size that an acceptance measures; default Bytes
 
 	LenientBelow Size `yaml:"lenient_below,omitempty"` // with smaller messages, a pair that misses it by lenience only warns
+	QueuePairs   int  `yaml:"queue_pairs,omitempty"`   // per connection, in the pair tests of its source; 0 for one
 
 	Percent    Share   `yaml:"percent_of,omitempty"` // AtLeast is then its product; see For
 	AtLeast    float64 `yaml:"at_least,omitempty"`
@@ -362,6 +366,8 @@ func (l *Limit) validate() error {
 
 func (l *Limit) validateRanges() error {
 	switch {
+	case l.QueuePairs < 0 || l.QueuePairs > maxQueuePairs || l.QueuePairs > 0 && !l.isForPairs():
+		return fmt.Errorf("queue_pairs %d: expected 1 to %d, for %s or %s", l.QueuePairs, maxQueuePairs, PairTest, BothWaysTest)
 	case l.MaxNodes != 0 && l.MaxNodes < max(l.Nodes, 2):
 		return fmt.Errorf("max_nodes %d: expected at least 2, and at least nodes", l.MaxNodes)
 	case l.Domain != "" && l.Domain != InsideDomain && l.Domain != BetweenDomains:
@@ -424,7 +430,7 @@ func (l *Limit) Text() string {
 	}
 	s := fmt.Sprintf("%s %.6g %s", word, cmp.Or(l.AtLeast, l.AtMost), l.Unit)
 	if l.Unit == "Gb/s" {
-		s += fmt.Sprintf(" (%.2f GB/s)", l.Value())
+		s += fmt.Sprintf(" (%s GB/s)", textfmt.PreciseRate(l.Value()))
 	}
 	if l.PerRank {
 		s += " for each rank of a node"

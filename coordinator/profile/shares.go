@@ -88,9 +88,10 @@ func pairGroup(n record.Network) string {
 func (l *Limit) isShare() bool { return l.Percent != Share{} }
 
 // isForPorts reports whether the limit is for the bandwidth of single ports.
-func (l *Limit) isForPorts() bool {
-	return l.Test == PairTest || l.Test == BothWaysTest || l.Test == LoopbackTest
-}
+func (l *Limit) isForPorts() bool { return l.isForPairs() || l.Test == LoopbackTest }
+
+// isForPairs reports whether the limit is for the bandwidth between two nodes.
+func (l *Limit) isForPairs() bool { return l.Test == PairTest || l.Test == BothWaysTest }
 
 func (l *Limit) followsNetwork() bool { return l.Percent.Network > 0 || l.Percent.Port > 0 }
 
@@ -211,7 +212,7 @@ func (p *Profile) For(found Found) *Profile {
 	if n.Planes && n.LinkGbps < p.NICs.Gbps {
 		out.planeGbps = n.LinkGbps
 	}
-	for _, l := range p.Limits {
+	for _, l := range p.limitsOn(found.Network) {
 		switch {
 		case !l.holdsOn(n):
 		case l.isShare():
@@ -225,6 +226,18 @@ func (p *Profile) For(found Found) *Profile {
 		}
 	}
 	return &out
+}
+
+// limitsOn returns the limits for the link layer that was found. If a profile admits any, its share of a port does not apply
+// on EFA, which has no RC queue pairs. EFA's own share takes its place.
+func (p *Profile) limitsOn(found record.Network) []Limit {
+	needsVerbs := func(l Limit) bool { return l.Link == record.LinkVerbs }
+	isPortShare := func(l Limit) bool { return needsVerbs(l) && l.Percent.Port > 0 }
+	admitsEFA := p.GPUs != nil && p.GPUs.Count > 0 && p.NICs != nil && p.NICs.network().Link == ""
+	if found.Link != efaLink || !admitsEFA || !slices.ContainsFunc(p.Limits, isPortShare) {
+		return p.Limits
+	}
+	return append(slices.DeleteFunc(slices.Clone(p.Limits), needsVerbs), p.included(efaGroup)...)
 }
 
 // networkFor returns the network to which shares refer: the one that was found, but no less than the profile accepts.
@@ -330,12 +343,24 @@ func (l *Limit) pathGbps(n record.Network) float64 {
 	return cmp.Or(n.PathGbps, math.Inf(1))
 }
 
+// portsInSlot returns how many ports of one card the limit's test loads at once.
+func (p *Profile) portsInSlot(l *Limit, n record.Network) float64 {
+	if !l.isForPairs() || n.Cards == 0 {
+		return 1
+	}
+	loaded := min(math.Round(totalGbps(n)/l.portGbps(n)), float64(p.found.portsAtOnce))
+	return math.Ceil(loaded / float64(n.Cards))
+}
+
 // portRate returns the GB/s of one port for a limit, and names it.
 func (p *Profile) portRate(l *Limit, n record.Network) (float64, string) {
 	gbps, name := l.portGbps(n), "the port"
-	if l.pathGbps(n) < gbps {
-		gbps, name = l.pathGbps(n), "the port's PCIe path"
-	} else if gbps < n.Gbps {
+	switch path, ports := l.pathGbps(n), p.portsInSlot(l, n); {
+	case ports > 1 && path/ports < gbps:
+		gbps, name = math.Round(path/ports), fmt.Sprintf("a port's part of a PCIe slot that %g ports share", ports)
+	case path < gbps:
+		gbps, name = path, "the port's PCIe path"
+	case gbps < n.Gbps:
 		name = "one link of the port"
 	}
 	if p.found.Network.Gbps == 0 && !p.isOrdered() {

@@ -79,7 +79,9 @@ func TestReleasedLimits(t *testing.T) {
 			case inHost && l.AtLeast == 0.96*old.NICs.Gbps:
 				continue
 			case inHost && l.AtLeast == 375:
-				l.Bytes = 1 << 20
+				l.Bytes, l.QueuePairs = 1<<20, 2
+			case inHost && old.Name == "mi300x":
+				l.QueuePairs = 2
 			case l.Test == "all_reduce" && l.Domain == InsideDomain:
 				rings := l
 				rings.AtLeast, rings.RankLatency, l.NVLS = 495, 7, true
@@ -328,8 +330,9 @@ func TestTraysOfUnknownRacks(t *testing.T) {
 		{"all_gather", 2, 150, "", false, record.Warn}, // 75 % of 200 GB/s, less the latency
 		{"all_gather", 2, 148, "", false, record.Fail},
 		{"all_reduce", 18, 190, "", false, record.Warn},
-		{"all_reduce", 36, 800, "NET/IB", false, record.Fail},
-		{"alltoall", 2, 63, "", false, record.Warn}, // 72 % of 87.5 GB/s
+		{"all_reduce", 36, 800, "NET/IB, P2P/CUMEM", false, record.Fail},
+		{"all_reduce", 36, 800, "NET/IB", false, record.Pass}, // NVLSTree
+		{"alltoall", 2, 63, "", false, record.Warn},           // 72 % of 87.5 GB/s
 		{"alltoall", 2, 62, "", false, record.Fail},
 		{"alltoall", 18, 40, "", false, record.Warn},
 		{"all_reduce", 18, 640, mnnvlTransport, true, record.Pass},

@@ -2,7 +2,8 @@ package selftest
 
 import (
 	"slices"
-	"strings"
+
+	"busbw/reports/record/ncclpath"
 )
 
 // Control is what NCCL on the same nodes says about a failure of busbw's native engine.
@@ -17,23 +18,19 @@ const (
 	NoControl Control = "no control" // both fail, but NCCL's trial uses busbw's kernels, which have failed
 )
 
-// NCCLSockets is NCCL's name for its transport over TCP.
-const NCCLSockets = "NET/Socket"
-
-// ShownBy returns the layers whose paths NCCL has taken, from its transports (record.NCCLTransports). NCCL falls back
-// silently, so a path counts only if no channel has done without it. NCCL's log shows no graphs.
-func ShownBy(transports string) (shown []Layer) {
-	if transports != "" { // a single rank only copies
+// ShownBy returns the layers whose paths NCCL has taken. NCCL falls back silently, so a path counts only if no channel has
+// done without it. NCCL's log shows no graphs.
+func ShownBy(path ncclpath.Path) (shown []Layer) {
+	if path.Peer || path.Multicast || path.SharedMemory || path.UsesNetwork() { // a single rank only copies
 		shown = append(shown, Kernels)
 	}
-	if strings.Contains(transports, "P2P/") && !strings.Contains(transports, "SHM") {
+	if path.Peer && !path.SharedMemory {
 		shown = append(shown, PeerCopies)
 	}
-	networks := strings.Split(transports, "NET/")[1:]
-	if len(networks) == 0 || strings.Contains(transports, NCCLSockets) {
+	if !path.RDMA || path.Sockets {
 		return shown
 	}
-	if slices.ContainsFunc(networks, func(n string) bool { return !strings.Contains(n, "/GDRDMA") }) {
+	if !path.GPUDirect || path.Staged {
 		return append(shown, QueuePairs)
 	}
 	return append(shown, QueuePairs, GPUDirectWrite, GPUDirectRead) // NCCL logs the receiving and the sending end
@@ -71,6 +68,16 @@ func (r *Report) Control() Control {
 		return SamePath
 	}
 	return OtherPath
+}
+
+// blamesPeerAccess reports whether something has failed in peer access, and NCCL has not shown that it works.
+func (r *Report) blamesPeerAccess() bool {
+	return slices.ContainsFunc(r.Failures(), func(failed Outcome) bool {
+		clears := func(o Outcome) bool {
+			return o.Status == Pass && o.covers(failed) && slices.Contains(o.Shown, PeerCopies)
+		}
+		return failed.Path == PeerCopies && !slices.ContainsFunc(r.Outcomes, clears)
+	})
 }
 
 func (c Control) text() string {

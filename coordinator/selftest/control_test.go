@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 )
 
 func TestShownBy(t *testing.T) {
@@ -21,7 +24,7 @@ func TestShownBy(t *testing.T) {
 		"NET/IB/0/GDRDMA × 4, P2P/CUMEM × 8/NET/IB/0 × 4":         rdma, // only one node
 		"NET/IB/0/GDRDMA × 4, NET/IB/1/GDRDMA × 4, P2P/CUMEM × 8": append(rdma, GPUDirectWrite, GPUDirectRead),
 	} {
-		if got := ShownBy(transports); !slices.Equal(got, want) {
+		if got := ShownBy(ncclpath.Of(map[string]string{record.NCCLTransports: transports})); !slices.Equal(got, want) {
 			t.Errorf("%q shows %q, expected %q", transports, got, want)
 		}
 	}

@@ -101,6 +101,9 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 		row("control", r.Control().text())
 		row("avoid", r.avoidance(first))
 	}
+	if r.blamesPeerAccess() {
+		row("fix", conclusion.P2PRepair)
+	}
 	row("checks", r.failedChecks())
 	for _, missing := range r.Missing[:min(len(r.Missing), maxNamedNodes)] {
 		row("note", missing)

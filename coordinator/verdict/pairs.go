@@ -115,6 +115,8 @@ func storedPairRecords(records []record.Result) pairRecords {
 					Got: got, Evidence: []record.Evidence{{From: "launch", Value: r.Error}},
 					Remedy: r.Incident.Remedy})
 			}
+		case r.Incident.Kind == record.PacketLoss && r.Verb == record.PairsVerb:
+			p.lost = append(p.lost, measure.LossFindings(*r)...)
 		case r.Incident.Kind == record.EndedEarly:
 			p.ended = r.Error
 		}

@@ -53,6 +53,7 @@ func (f *PairJudge) gapsOf(e *PairTable, open []record.Finding) (g pairGaps) {
 	}
 	g.unjudged = slices.Concat(paths.List(), noLimit, e.Table.Untested(),
 		[]string{openLimits(f.Profile, open), f.missingPorts(e.Table, tests), f.missingPairs(e.Table, tests)})
+	g.unjudged = sliceutil.Distinct(g.unjudged) // the table and the profile may miss the same ports
 	return g
 }
 
@@ -88,7 +89,7 @@ func (f *PairJudge) isForGPUs() bool {
 // avoidsGPUs reports whether tests used host memory, although jobs on these nodes may not.
 func avoidsGPUs(tests []record.Result) bool {
 	return slices.ContainsFunc(tests, func(r record.Result) bool {
-		_, asJobsDo := conclusion.NoteAfter(&r, record.FarPortsNote)
+		_, asJobsDo := r.Gaps.Lookup(record.GapFarPorts)
 		return !r.InGPU() && !asJobsDo
 	})
 }

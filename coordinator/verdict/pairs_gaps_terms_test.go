@@ -59,7 +59,7 @@ func TestPairsOverTCPPassOnlyWithoutKnownPorts(t *testing.T) {
 
 func TestEveryRoundOfPairsHasItsPathJudged(t *testing.T) {
 	tests := pairTest("r", func(*record.Result) {})
-	tests[0].Notes = []string{record.FewerPortsNote}
+	tests[0].Gaps = record.Gaps{record.GapPorts: ""}
 	if c := ofFile("file", nil, tests...); !namesGap(c, "some RDMA ports") {
 		t.Errorf("%+v", c)
 	}

@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // Limits are results that a profile has judged. The zero value stands for no profile.
@@ -16,7 +17,8 @@ type Limits struct {
 	Findings []record.Finding
 	Notes    []string // what the limits assume about the hardware
 
-	profile *profile.Profile
+	profile      *profile.Profile
+	beyondMemory []string // the limits whose sizes were asked for, but do not fit the GPUs
 }
 
 // ByProfile judges each run by the limits for its own network.
@@ -44,6 +46,7 @@ func ByProfile(p *profile.Profile, results []record.Result) Limits {
 	for _, n := range networks {
 		fitted := p.For(profile.FoundInResults(byNetwork[n]))
 		l.Findings = append(l.Findings, fitted.Rates(byNetwork[n], plan.PredictorOf(fitted))...)
+		l.beyondMemory = append(l.beyondMemory, fitted.BeyondMemory(byNetwork[n])...)
 		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
 		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {
 			l.Notes = append(l.Notes, "The results do not show a node's ports, so "+assumed+" is assumed; override with --network.")
@@ -75,5 +78,9 @@ func (l Limits) Met() (met Limits) {
 func (l Limits) conclude(c *conclusion.Conclusion) {
 	if l.Name != "" {
 		c.CheckProfile(l.Name, l.Findings)
+	}
+	if len(l.beyondMemory) > 0 {
+		c.AddUnjudged("the limit for " + textfmt.Some(l.beyondMemory))
+		c.MarkIncomplete("a limit of profile " + textfmt.SanitizeCell(l.Name) + " needs a size that does not fit in GPU memory")
 	}
 }

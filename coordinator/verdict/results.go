@@ -1,10 +1,13 @@
 package verdict
 
 import (
+	"strings"
+
 	"busbw/coordinator/measure"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // OfResults is the conclusion that all commands draw from measurements, live or stored. ends is zero unless they come
@@ -35,5 +38,22 @@ func addGaps(c *conclusion.Conclusion, gaps ...string) {
 func MarkEnd(c *conclusion.Conclusion, end error) {
 	if end != nil {
 		c.MarkIncomplete(measure.EndText(end))
+	}
+}
+
+// AddPacketLoss adds the packet loss that runs have recorded to their conclusion. It is a warning, and no failure.
+func AddPacketLoss(c *conclusion.Conclusion, records []record.Result) {
+	var texts []string
+	for i := range records {
+		if r := &records[i]; measure.IsPacketLoss(r) && r.Verb == record.RunVerb {
+			texts = append(texts, textfmt.OneLine(r.Error))
+		}
+	}
+	if len(texts) == 0 {
+		return
+	}
+	c.Behind = strings.TrimSuffix("warning: "+textfmt.Some(texts)+"; "+c.Behind, "; ")
+	if c.Verdict == record.Pass {
+		c.Verdict = record.Warn
 	}
 }

@@ -92,8 +92,8 @@ func TestPairsPassOnlyOnTheirPath(t *testing.T) {
 	rdma := func(*record.Result) {}
 	tcp := func(r *record.Result) { r.Link = record.LinkTCP }
 	host := func(r *record.Result) { r.Memory = record.MemoryHost }
-	with := func(first change, note string) change {
-		return func(r *record.Result) { first(r); r.Notes = []string{note} }
+	with := func(first change, gap record.Gap) change {
+		return func(r *record.Result) { first(r); r.Gaps = record.Gaps{gap: ""} }
 	}
 	disabled := func(r *record.Result) { tcp(r); r.Config = map[string]string{"NCCL_IB_DISABLE": "1"} }
 	nccl := func(channels string) change {
@@ -109,10 +109,10 @@ func TestPairsPassOnlyOnTheirPath(t *testing.T) {
 	}{
 		"RDMA":                      {gpus + ports + verbs, rdma, record.Pass, ""},
 		"only Ethernet":             {"", tcp, record.Pass, ""},
-		"a fallback":                {"", with(tcp, record.TCPFallbackNote), record.Unknown, "RDMA ports"},
-		"RDMA is turned off":        {"", with(disabled, record.TCPFallbackNote), record.Pass, ""},
+		"a fallback":                {"", with(tcp, record.GapRDMA), record.Unknown, "RDMA ports"},
+		"RDMA is turned off":        {"", with(disabled, record.GapRDMA), record.Pass, ""},
 		"the profile states ports":  {ports + copies, disabled, record.Unknown, "RDMA ports"},
-		"the profile is for TCP":    {ports + anyWay, with(tcp, record.TCPFallbackNote), record.Pass, ""},
+		"the profile is for TCP":    {ports + anyWay, with(tcp, record.GapRDMA), record.Pass, ""},
 		"sockets":                   {ports + anyWay, nccl("NET/Socket/0"), record.Unknown, "RDMA ports"},
 		"a plugin":                  {ports + anyWay, nccl("NET/Libfabric/0/GDRDMA"), record.Pass, ""},
 		"NVLink, and a limit":       {anyWay, nccl("P2P/MNNVL"), record.Unknown, "NVLink"},
@@ -121,10 +121,10 @@ func TestPairsPassOnlyOnTheirPath(t *testing.T) {
 		"no limit for any pairs":    {copies, rdma, record.Pass, "gpu to gpu"},
 		"host memory":               {"", host, record.Pass, ""},
 		"host memory on GPU nodes":  {gpus + verbs, host, record.Pass, "GPUDirect"},
-		"ports far from their GPUs": {gpus + verbs, with(host, record.FarPortsNote), record.Pass, ""},
-		"no GPUDirect":              {"", with(host, record.NoGPUDirectNote), record.Pass, "GPUDirect"},
-		"no GPUDirect on GPU nodes": {gpus + verbs, with(host, record.NoGPUDirectNote), record.Unknown, "GPUDirect"},
-		"too few ports":             {"", with(rdma, record.FewerPortsNote), record.Pass, "some RDMA ports"},
+		"ports far from their GPUs": {gpus + verbs, with(host, record.GapFarPorts), record.Pass, ""},
+		"no GPUDirect":              {"", with(host, record.GapGPUDirect), record.Pass, "GPUDirect"},
+		"no GPUDirect on GPU nodes": {gpus + verbs, with(host, record.GapGPUDirect), record.Unknown, "GPUDirect"},
+		"too few ports":             {"", with(rdma, record.GapPorts), record.Pass, "some RDMA ports"},
 	} {
 		var p *profile.Profile
 		if c.profile != "" {

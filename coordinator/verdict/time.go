@@ -77,6 +77,7 @@ func AddHistory(c *conclusion.Conclusion, records []record.Result) (changes []Ch
 	for _, log := range measure.Repetitions(records) {
 		changes = append(changes, AddChanges(c, log.Judge()))
 	}
+	AddPacketLoss(c, records)
 	markStoredEnd(c, records)
 	return changes
 }

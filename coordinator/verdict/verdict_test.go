@@ -146,6 +146,10 @@ func TestAbsentWorkersFail(t *testing.T) {
 	if record.Worst(UnusableWorkers(nil, dead)) != record.Fail || len(UnusableWorkers(successor, dead)) > 0 {
 		t.Error("a dead worker must fail, unless it was restarted")
 	}
+	found := append(UnusableWorkers(nil, dead), MissingWorkers(nil, nil, 0, []string{"b"})...)
+	if got := UnjudgedHosts([]string{"a", "b", "c"}, dead, found); len(got) != 1 || got[0] != "c" {
+		t.Errorf("not judged: %q; a and b have failed", got)
+	}
 	if record.Worst(MissingWorkers(successor, nil, 2, nil)) != record.Fail || len(MissingWorkers(successor, nil, 1, nil)) > 0 {
 		t.Error("one worker must fail --nodes 2, and pass --nodes 1")
 	}

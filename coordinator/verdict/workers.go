@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -45,4 +46,12 @@ func UnusableWorkers(alive, members []cluster.Member) (found []record.Finding) {
 		}
 	}
 	return found
+}
+
+// UnjudgedHosts returns the lost hosts that none of the findings of MissingWorkers and UnusableWorkers names.
+func UnjudgedHosts(lost []string, members []cluster.Member, found []record.Finding) []string {
+	failed := cluster.NewNames(sliceutil.Map(found, func(f record.Finding) string { return f.Node }))
+	unusable, _ := failed.Split(members) // their findings name them with their ID
+	lost = cluster.NewNames(lost).Missing(unusable)
+	return slices.DeleteFunc(lost, func(host string) bool { return failed.Has(cluster.Member{Host: host}) })
 }

@@ -154,7 +154,8 @@ func TestBusbwOddities(t *testing.T) {
 			"NCCL_IB_ADDR_RANGE=10.78.0.0/16 " + ring + "-n 100 -b 64K -e 128K -f 1 -i 64 --output /out/gid.jsonl; echo GID STATUS $?",
 	}.start(t, program(t))
 	for _, want := range []string{
-		"MTU STATUS 0", "ROW STATUS 1", "rxe0 port 1 has no GID at index 9 (NCCL_IB_GID_INDEX)", "RAIL STATUS 1", `rail "mlx5_0" (--rails) is not an active RDMA port`,
+		"MTU STATUS 0", "ROW STATUS 1", "rxe0 port 1 has no GID at index 9 (NCCL_IB_GID_INDEX)", "RAIL STATUS 1",
+		`"mlx5_0" (--rails, or -d of busbw link) is not an active RDMA port`,
 		"TCP STATUS 0", "cannot use RDMA: NCCL_IB_DISABLE is 1", "LINK STATUS 0", "BOTH STATUS 0", "GID STATUS 1", "reported GID_CHANGE", "GID index 2", "is no longer 10.78.0.1",
 	} {
 		if !strings.Contains(said[0], want) {

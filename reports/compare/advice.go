@@ -48,6 +48,9 @@ const ownTuner = "busbw"
 // Advise sets t.Advice, unless the baseline is the best. It prefers the lines, which need no plugin, unless the tuner
 // file avoids their loss or gains more than the margin over them.
 func (t *Tuning) Advise(trials []Trial) {
+	if t.Cures != nil { // speed comes second
+		return
+	}
 	lines, file := t.adviseLines(), &Advice{Outcome: Pending}
 	best := lines.Setting
 	for _, head := range t.tunedHeads(trials[0].Results) {

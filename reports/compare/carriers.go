@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -29,19 +30,12 @@ var carriers = []struct {
 	{peerLinkOf, overPeerLinks},
 }
 
-// linksOf returns the links of r in lower case: its own, and the transports in NCCL's log.
-func linksOf(r *record.Result) string {
-	return strings.ToLower(r.Link + " " + r.Effective[record.NCCLTransports])
-}
-
 func networkOf(r *record.Result) string {
-	switch links := linksOf(r); {
-	case r.UsesLink(record.LinkTCP) || strings.Contains(links, "net/socket"):
+	switch path := ncclpath.Presumed(r); {
+	case r.UsesLink(record.LinkTCP) || path.Sockets:
 		return "over TCP"
-	case r.UsesLink(record.LinkVerbs) || strings.Contains(links, "net/ib"):
+	case r.UsesLink(record.LinkVerbs) || path.RDMA:
 		return overRDMA
-	case strings.Contains(links, "net/"):
-		return "over a network plugin"
 	}
 	return ""
 }
@@ -59,13 +53,13 @@ func memoryOf(r *record.Result) string {
 // stagingOf says how GPU data reached the NICs. Only NCCL's channels and counted bytes show that.
 func stagingOf(r *record.Result) string {
 	const staged = "staged through host memory"
-	channels := r.Effective[record.NCCLTransports]
+	path := ncclpath.Of(r.Effective)
 	switch {
 	case networkOf(r) != overRDMA:
 		return ""
-	case strings.Contains(channels, "GDRDMA"), r.Staged != nil && *r.Staged == 0:
+	case path.GPUDirect, r.Staged != nil && *r.Staged == 0:
 		return withGPUDirect
-	case strings.Contains(channels, "NET/"), r.Staged != nil && *r.Staged == 1:
+	case path.Staged, r.Staged != nil && *r.Staged == 1:
 		return staged
 	}
 	return ""
@@ -73,10 +67,10 @@ func stagingOf(r *record.Result) string {
 
 // peerLinkOf says how the GPUs of one node exchanged data.
 func peerLinkOf(r *record.Result) string {
-	switch links := linksOf(r); {
-	case r.UsesLink(record.LinkPeerAccess) || strings.Contains(links, "p2p/"):
+	switch path := ncclpath.Presumed(r); {
+	case r.UsesLink(record.LinkPeerAccess) || path.Peer || path.Multicast:
 		return overPeerLinks
-	case r.UsesLink(record.LinkStaged) || strings.Contains(links, "shm"):
+	case r.UsesLink(record.LinkStaged) || path.SharedMemory:
 		return "over shared memory"
 	}
 	return ""

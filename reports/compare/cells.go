@@ -49,17 +49,16 @@ func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 	if i := slices.IndexFunc(of, func(rs []record.Result) bool { return len(rs) > 0 }); i >= 0 {
 		row = emptyRow(&of[i][0], apart)
 	}
-	byBusbw := false
 	ranks := -1
 	for _, rs := range of {
 		for i := range rs {
 			r := &rs[i]
-			byBusbw = byBusbw || ranks >= 0 && ranks != r.Ranks || averageOnly(r)
+			row.byBusbw = row.byBusbw || ranks >= 0 && ranks != r.Ranks || averageOnly(r)
 			ranks = r.Ranks
 		}
 	}
 	for _, rs := range of {
-		row.Cells = append(row.Cells, newCell(rs, byBusbw, o))
+		row.Cells = append(row.Cells, newCell(rs, row.byBusbw, o))
 	}
 	return row
 }

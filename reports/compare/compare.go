@@ -11,6 +11,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -48,6 +49,7 @@ type Row struct {
 	With    map[string]string `json:"with,omitempty"`
 	Cells   []Cell            `json:"cells"` // one per side
 	unsized bool              // Bytes is unknown, because the test failed before its first row
+	byBusbw bool              // its speeds are bandwidths, not inverse times
 	split   string            // the rule that formed the groups of the first side, if any
 }
 
@@ -106,8 +108,9 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	sides, c.Warnings = alignJobs(withScopes(withLoopback(sides)))
 	apart := varyingWithinSide(sides)
 	cases, order := groupByCase(sides, apart)
+	measured := sliceutil.Map(sides, func(s Side) map[string]bool { return measuredOps(s.Results) })
 	for _, k := range order {
-		if row := newRow(cases[k], apart, o); row.comparable() {
+		if row := newRow(cases[k], apart, o); row.comparable() && !isEarlyCrash(cases[k], measured) {
 			c.Rows = append(c.Rows, row)
 		}
 	}
@@ -123,6 +126,9 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 			if g := c.gap(side); g.lost != nil && g.end != "" {
 				return nil, fmt.Errorf("%w: %s %w; it %s", ErrNothingInCommon, sides[side].Label, ErrLost, g.end)
 			}
+		}
+		if end := c.gap(0).end; end != "" && len(measured[0]) == 0 {
+			return nil, fmt.Errorf("%w: %s %s", ErrNothingInCommon, sides[0].Label, end)
 		}
 		return nil, fmt.Errorf("%w: %s", ErrNothingInCommon, explainNoOverlap(sides, cases, order, apart))
 	}

@@ -394,7 +394,7 @@ func TestRegistrationIsAnEffect(t *testing.T) {
 func TestConcludeCompare(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	quick := map[int64]float64{1 << 10: 1, 1 << 20: 1, 64 << 20: 1.5}
-	want := map[int]string{10: "faster at 1 of 3 sizes; quick is faster for large messages", 2: "at 64 MiB (+53.1 %)"}
+	want := map[int]string{10: "large messages +22.3 % (faster); quick is faster for large messages", 2: "at 64 MiB (+53.1 %)"}
 	for _, launches := range []int{10, 2} { // in a fixed order, because they share r
 		c := mustCompare(t, []Side{{"base", trial(r, "base", launches, nil, "1").Results},
 			{"quick", trial(r, "quick", launches, quick, "8").Results}}, CompareOptions{Margin: 0.02})
@@ -502,6 +502,17 @@ func TestScheduleIsADifference(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(c.Differ) != 1 || !slices.Equal(c.Differ[0].Values, []string{"one through all ranks", "one for each of 8 NICs"}) {
+		t.Errorf("differences %+v", c.Differ)
+	}
+}
+
+// With one NIC, the tree of 0.8 went through all ranks.
+func TestTreeOfNodesIsADifference(t *testing.T) {
+	old, today := recordtest.Sample("global", "tree", 8, 16<<20, 1.4), recordtest.Sample("global", "tree", 8, 16<<20, 0.7)
+	old.Schedules = 1
+	today.Run, today.Schedules, today.TreeOfNodes = "today", record.ScheduleVersion, true
+	c := mustCompare(t, []Side{{"old", records{old}}, {"today", records{today}}}, CompareOptions{})
+	if len(c.Differ) != 1 || !slices.Equal(c.Differ[0].Values, []string{"one through all ranks", "one tree of nodes"}) {
 		t.Errorf("differences %+v", c.Differ)
 	}
 }

@@ -99,12 +99,12 @@ func (c *Comparison) outcomes() (all []outcome) {
 	return all
 }
 
-// speedText describes the first variant, names the fastest sides, and gives each other variant one line.
+// speedText describes the first variant, names the fastest sides, and then describes the others more briefly.
 func (c *Comparison) speedText(all []outcome) string {
 	var lines []string
 	leads, omitted := c.leads(all), 0
 	for i, o := range all {
-		isFastest := slices.ContainsFunc(leads, func(l lead) bool { return l.side == o.side })
+		isFastest := slices.ContainsFunc(leads, func(l lead) bool { return slices.Contains(l.sides, o.side) })
 		switch {
 		case i >= maxVariants && !isFastest:
 			omitted++
@@ -113,9 +113,11 @@ func (c *Comparison) speedText(all []outcome) string {
 		case c.hasJob:
 			lines = append(lines, c.jobText(o))
 		case i == 0:
-			lines = append(c.headlineTexts(o, ""), c.summaryText(o), c.gainText(o), c.leadsText(leads))
+			lines = append(c.headlineTexts(o, ""), c.summaryText(o), c.gainText(o))
+			lines = append(append(lines, c.rangeTexts(o)...), c.leadsText(leads))
 		default:
 			lines = append(lines, joinPhrases(append(c.headlineTexts(o, c.tableOf(all[0].headline)), c.summaryText(o))...))
+			lines = append(lines, c.rangeTexts(o)...)
 		}
 	}
 	if omitted > 0 {
@@ -142,9 +144,17 @@ func (c *Comparison) absentText(side int) string {
 
 // noiseAdvice returns what to change if noise hides differences.
 func (c *Comparison) noiseAdvice() string {
-	most := 0
-	for _, s := range c.Sides {
-		most = max(most, s.Launches)
+	most, runs := 0, 0 // of one case: a log may hold a launch of each of several operations
+	for i := range c.Rows {
+		for _, x := range c.Rows[i].Cells {
+			most = max(most, x.Launches)
+			if x.Launches > x.Runs {
+				runs = max(runs, x.Runs)
+			}
+		}
+	}
+	if runs > 1 { // the variation between runs decides, which more launches in each do not lessen
+		return fmt.Sprintf("measure again on idle nodes, in %d runs each", max(2*runs, LeastLaunches(len(c.Rows))))
 	}
 	if len(c.importTimings) > 0 {
 		return fmt.Sprintf("measure again on idle nodes, %d times each, with more iterations (-n)", 2*most)

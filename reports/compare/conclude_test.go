@@ -210,7 +210,7 @@ func comparisonOf(variants ...[]Cell) *Comparison {
 	return c
 }
 
-// The sides have up to 7 launches.
+// A case has up to 7 launches, and the baseline has three such tests.
 func TestKnownConclusionsOfComparisons(t *testing.T) {
 	gain, same := judgedCell(Faster, 0.5), judgedCell(Same, 0)
 	for name, c := range map[string]struct {
@@ -225,7 +225,7 @@ func TestKnownConclusionsOfComparisons(t *testing.T) {
 		"invalid and noisy":      {[][]Cell{{{Verdict: Beyond}, noisyCell(0.3)}}, "fail 101 14 -"},
 	} {
 		all := comparisonOf(c.variants...)
-		all.Sides[0].Launches, all.Sides[1].Launches = 7, 6
+		all.Rows[0].Cells[0].Launches, all.Sides[0].Launches = 7, 21
 		got := all.Conclude()
 		expectListed(t, name, c.want, got.Verdict, numbersOf(got.Data), numbersOf(got.Next), numbersOf(got.Note))
 	}

@@ -18,15 +18,12 @@ type crashes struct {
 	first             string // error
 }
 
-// crashOf returns the error that ended the launch of r, or "". A log that merely stops has none.
+// crashOf returns the error that ended the launch of r, or "". A log that merely stops after some rows has none.
 func crashOf(r *record.Result) string {
-	if !r.IsImported() {
+	if r.Stated == nil {
 		return r.Error
 	}
-	if r.Stated == nil {
-		return ""
-	}
-	return r.Stated.Crash
+	return cmp.Or(r.Stated.Crash, r.Error)
 }
 
 // countCrashes counts the launches of an operation. A test that crashed before it showed its operation counts for each.
@@ -61,14 +58,49 @@ func (c crashes) exceeds(baseline crashes) bool {
 	return p < significanceLevel
 }
 
-// newCrashesText describes the first of ops in which a variant's crashes exceed the baseline's, to follow the variant's name.
-// It returns "" if there is none.
-func newCrashesText(baseline, variant []record.Result, ops map[string]bool) string {
+// judgeCrashes describes a variant's crashes, to follow its name: those of the first of ops in which they exceed the baseline's,
+// or else those that the baseline's excuse.
+func judgeCrashes(baseline, variant []record.Result, ops map[string]bool) (excess, excused string) {
 	for _, op := range slices.Sorted(maps.Keys(ops)) {
-		if own, theirs := countCrashes(variant, op), countCrashes(baseline, op); own.exceeds(theirs) {
-			return fmt.Sprintf("crashed in %d of %s of %s, and the baseline in %d of %d: %s", own.crashed,
-				textfmt.Count(own.launches, "launch"), textfmt.SanitizeCell(op), theirs.crashed, theirs.launches,
-				textfmt.Sanitize(own.first, 200))
+		own, theirs := countCrashes(variant, op), countCrashes(baseline, op)
+		if own.crashed == 0 {
+			continue
+		}
+		counts := fmt.Sprintf("crashed in %d of %s of %s, and the baseline in %d of %d", own.crashed,
+			textfmt.Count(own.launches, "launch"), textfmt.SanitizeCell(op), theirs.crashed, theirs.launches)
+		cause := textfmt.Sanitize(own.first, 200)
+		if own.exceeds(theirs) {
+			return counts + ": " + cause, ""
+		}
+		excused = cmp.Or(excused, counts+" (no significant increase): "+cause)
+	}
+	return "", excused
+}
+
+// countStops counts as crashed the launches of an operation whose logs stop, without an error, before the sizes that others reach.
+func countStops(results []record.Result, op string) (c crashes) {
+	reached, isCut, largest := map[launchID]int64{}, map[launchID]bool{}, int64(0)
+	for i := range results {
+		if r := &results[i]; r.Op == op && r.Stated != nil && crashOf(r) == "" {
+			launch := launchID{r.Run, r.Launch}
+			reached[launch], largest = max(reached[launch], r.Bytes), max(largest, r.Bytes)
+			isCut[launch] = r.Stated.Cut
+		}
+	}
+	for launch, size := range reached {
+		if c.launches++; isCut[launch] && size < largest {
+			c.crashed++
+		}
+	}
+	return c
+}
+
+// judgeStops describes the launches of a variant that may have hung within their tables, or returns "". A time limit explains one.
+func judgeStops(baseline, variant []record.Result, ops map[string]bool) string {
+	for _, op := range slices.Sorted(maps.Keys(ops)) {
+		if own, theirs := countStops(variant, op), countStops(baseline, op); own.crashed > 1 && own.exceeds(theirs) {
+			return fmt.Sprintf("stops within its table in %d of %d launches of %s, and the baseline in %d of %d",
+				own.crashed, own.launches, textfmt.SanitizeCell(op), theirs.crashed, theirs.launches)
 		}
 	}
 	return ""

@@ -41,13 +41,13 @@ func TestScopeCrossSaysWhatItIsPer(t *testing.T) {
 	}
 }
 
-// The screen starts a line for each part of the speed, and one comparison has four: two figures, the loss and the faster side.
-func TestOneComparisonIsFourLines(t *testing.T) {
+// The screen starts a line for each part of the speed, and one comparison has five: two figures, the loss, the medians and the faster side.
+func TestOneComparisonIsFiveLines(t *testing.T) {
 	side := func(seconds float64) []record.Result {
 		return []record.Result{recordtest.Sample("global", "ring", 2, 8, seconds), recordtest.Sample("global", "ring", 2, 64, seconds)}
 	}
 	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
-	if lines := conclusion.SpeedLines(c.Conclude().Speed); len(lines) != 4 {
+	if lines := conclusion.SpeedLines(c.Conclude().Speed); len(lines) != 5 {
 		t.Errorf("%q", lines)
 	}
 }

@@ -106,8 +106,8 @@ func dimension(r *record.Result, what string) string {
 	return unset
 }
 
-// scheduleOf returns which form of a native ring, tree or chain ran, or "" for any other result. Releases before
-// record.ScheduleVersion had only the form through all ranks.
+// scheduleOf returns which form of a native ring, tree or chain ran, or "" for any other result. Earlier releases had
+// fewer forms; see record.ScheduleVersion.
 func scheduleOf(r *record.Result) string {
 	op, err := schedule.ParseOp(r.Op)
 	switch {
@@ -115,6 +115,8 @@ func scheduleOf(r *record.Result) string {
 		return ""
 	case r.NICs != nil && r.NICs.Rails > 1:
 		return fmt.Sprintf("one for each of %d NICs", r.NICs.Rails)
+	case r.TreeOfNodes:
+		return "one tree of nodes"
 	}
 	return "one through all ranks"
 }

@@ -1,20 +1,26 @@
 package compare
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
+	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
-// A lead says which side is the fastest in a figure.
+// A lead says which sides are the fastest in a range of sizes.
 type lead struct {
-	figure
-	side int
+	sizerange.Range       // of the best variant against the baseline
+	sides           []int // the fastest, and those that tie with it
+	row             *Row  // any of the curve
+	partial         bool  // another side wins a part of the range
 }
 
-// leads returns the fastest side for large messages and for small ones, where one stands out. It compares the variants that
-// have only valid results, at the sizes that they all have. The first of them chooses the test.
+// leads returns the fastest sides for large, medium and small messages, where they stand out. It compares the variants that
+// have only valid results, at the sizes that they all have. The first of them chooses the curve.
 func (c *Comparison) leads(all []outcome) (leads []lead) {
 	var sides []int
 	for _, o := range all {
@@ -25,26 +31,50 @@ func (c *Comparison) leads(all []outcome) (leads []lead) {
 	if sides == nil {
 		return nil
 	}
-	for _, f := range newHeadline(c.commonRows(sides...), sides[0]).figures() {
-		if side, ok := c.fastest(f, sides); ok {
-			leads = append(leads, lead{f, side})
+	common := c.commonRows(sides...)
+	figures := newHeadline(common, sides[0]).figures()
+	if figures == nil {
+		return nil
+	}
+	title := figures[0].row.curveTitle()
+	for _, class := range slices.Backward(sizerange.Classes()) {
+		rows := sliceutil.Filter(common, func(r *Row) bool { return sizerange.ClassOf(r.Bytes) == class && r.curveTitle() == title })
+		if rows == nil {
+			continue
+		}
+		if l := c.fastest(rows, sides); l.sides != nil {
+			leads = append(leads, l)
 		}
 	}
 	return leads
 }
 
-// fastest returns the variant with the largest gain in a figure, or the baseline if all variants are slower.
-func (c *Comparison) fastest(f figure, sides []int) (best int, ok bool) {
-	slower := 0
-	for _, side := range sides {
-		switch direction, gain := f.row.Cells[side].direction(c.Margin), f.gain(side); {
-		case direction > 0 && gain > 0 && (best == 0 || gain > f.gain(best)):
-			best = side
-		case direction < 0 && gain < 0:
-			slower++
+// fastest judges the rows of one range. The lead has the variants with the largest gain, the baseline if all variants are
+// slower, or else no side.
+func (c *Comparison) fastest(rows []*Row, variants []int) lead {
+	judge := func(side, against int) sizerange.Range { return c.judgeRanges(rows, side, against)[0] }
+	best := slices.MaxFunc(variants, func(a, b int) int {
+		x, y := judge(a, 0), judge(b, 0)
+		return cmp.Or(cmp.Compare(x.Direction, y.Direction), cmp.Compare(x.Change, y.Change))
+	})
+	l := lead{Range: judge(best, 0), row: rows[0]}
+	switch {
+	case l.Direction == sizerange.Slower && !c.disqualified(0):
+		l.sides = []int{0}
+		l.partial = slices.ContainsFunc(variants, func(side int) bool { return judge(side, 0).Parts != nil })
+	case l.Direction == sizerange.Faster:
+		l.sides, l.partial = []int{best}, l.Parts != nil
+		for _, side := range variants {
+			switch r := judge(side, best); {
+			case r.Direction == sizerange.Slower:
+				l.partial = l.partial || r.Parts != nil
+			case side != best && judge(side, 0).Direction == sizerange.Faster:
+				l.sides = append(l.sides, side)
+			}
 		}
+		slices.Sort(l.sides)
 	}
-	return best, best > 0 || slower == len(sides) && !c.disqualified(0)
+	return l
 }
 
 // disqualified reports whether a side has a wrong, impossible or failed result, or has lost some.
@@ -61,35 +91,34 @@ func (c *Comparison) leadsText(leads []lead) string {
 		return ""
 	}
 	several := len(c.Sides) > 2
-	oneTest := sliceutil.All(c.Rows, func(r Row) bool { return r.test() == c.Rows[0].test() })
 	where := func(l lead) string {
-		text := "at " + l.row.size()
-		isLarge, isSmall := !l.latency && l.row.Bytes >= minLargeMessage, l.latency && l.row.Bytes <= maxSmallMessage
+		text := fmt.Sprintf("%s messages", l.Class)
+		if l.partial {
+			text = "most " + text
+		}
+		if several { // the variants' own lines may have other sizes
+			text += " (" + l.Sizes() + ")"
+		}
+		return "for " + text
+	}
+	names := func(l lead) string { return textfmt.And(sliceutil.Map(l.sides, c.label)) }
+	var phrases []string
+	for i, own := range sliceutil.GroupBy(leads, names) {
+		subject := names(own[0])
 		switch {
-		case isLarge:
-			text = "for large messages"
-		case isSmall:
-			text = "for small messages"
+		case i > 0:
+		case !several:
+			subject += " is faster"
+		case len(own[0].sides) == 1:
+			subject += " is the fastest"
+		default:
+			subject += " are the fastest"
 		}
-		if several && (isLarge || isSmall) { // the variants' own lines may have other sizes
-			text += " (" + l.row.size() + ")"
-		}
-		return text
+		phrases = append(phrases, subject+" "+textfmt.And(sliceutil.Map(own, where)))
 	}
-	first, last := leads[0], leads[len(leads)-1]
-	text := c.label(first.side) + " is faster " + where(first)
-	if several {
-		text = c.label(first.side) + " is the fastest " + where(first)
+	text := strings.Join(phrases, ", and ")
+	if name := c.curveName(leads[0].row); name != "" {
+		return "in " + name + ": " + text
 	}
-	switch {
-	case len(leads) == 1:
-	case last.side == first.side:
-		text += " and " + where(last)
-	default:
-		text += ", and " + c.label(last.side) + " " + where(last)
-	}
-	if oneTest || last.row.test() != first.row.test() { // a link's bandwidth and latency are two tests
-		return text
-	}
-	return strings.TrimSpace(c.inTable(first.row)) + ": " + text
+	return text
 }

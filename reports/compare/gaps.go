@@ -21,7 +21,9 @@ type gap struct {
 	// The next two name what it planned, and neither it nor the other side measured.
 	aborted []string // because of a crash or a cut
 	omitted []string // although it finished, as when the largest sizes do not fit into memory
-	crashes string   // see newCrashesText
+	crashes string   // those that exceed the baseline's; see judgeCrashes
+	excused string   // those that do not
+	stops   string   // see judgeStops
 	end     string   // how it ended early, to follow its name
 }
 
@@ -37,7 +39,8 @@ type coverage struct {
 }
 
 func newCoverage(results []record.Result, apart []string) *coverage {
-	v := &coverage{apart: apart, largest: map[string]int64{}, ops: map[string]bool{}}
+	v := &coverage{apart: apart, largest: map[string]int64{}, ops: measuredOps(results)}
+	failed := slices.ContainsFunc(results, func(r record.Result) bool { return crashOf(&r) != "" || r.HasWrongData() })
 	for _, u := range runsOf(results, apart) {
 		for table, size := range u.largest {
 			v.largest[table] = max(v.largest[table], size)
@@ -48,14 +51,19 @@ func newCoverage(results []record.Result, apart []string) *coverage {
 		} else {
 			v.hasWholeRun = true
 		}
-		v.endsEarly, v.end = mayLackCases || u.first.LogFailure() != "", cmp.Or(v.end, u.endText())
-	}
-	for i := range results {
-		if isMeasured(&results[i]) {
-			v.ops[results[i].Op] = true
-		}
+		v.endsEarly, v.end = mayLackCases || u.first.LogFailure() != "", cmp.Or(v.end, u.endText(failed))
 	}
 	return v
+}
+
+func measuredOps(results []record.Result) map[string]bool {
+	ops := map[string]bool{}
+	for i := range results {
+		if isMeasured(&results[i]) {
+			ops[results[i].Op] = true
+		}
+	}
+	return ops
 }
 
 // lost reports whether the side planned the case of r, or may have lost it to a crash or a cut.
@@ -78,9 +86,21 @@ func (v *coverage) lost(r *record.Result) bool {
 	})
 }
 
-// recovers reports whether r stands for an imported test that failed before its first row, and another launch ran it.
-func (v *coverage) recovers(r *record.Result) bool {
-	return r.IsImported() && (v.ops[r.Op] || r.Op == record.UnknownOp && len(v.ops) > 0)
+// isRecovered reports whether r stands for an imported test that failed before its first row, and another launch ran it.
+// ops are the operations that its side measured.
+func isRecovered(r *record.Result, ops map[string]bool) bool {
+	ranElsewhere := ops[r.Op] || r.Op == record.UnknownOp && len(ops) > 0
+	return r.IsImported() && hasError(r) && ranElsewhere
+}
+
+// isEarlyCrash reports whether a case has only such records on every side. They count as crashes, and are no case of their own.
+func isEarlyCrash(bySide [][]record.Result, ops []map[string]bool) bool {
+	for side, results := range bySide {
+		if slices.ContainsFunc(results, func(r record.Result) bool { return !isRecovered(&r, ops[side]) }) {
+			return false
+		}
+	}
+	return true
 }
 
 // addUnreached adds to g the sizes that no launch of a test got to.
@@ -113,7 +133,7 @@ func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []s
 			switch {
 			case firstOf(own, isMeasured) != nil:
 			case failure != nil: // if the other side has measured the case, its row says FAILED
-				if theirs == nil && !v.recovers(failure) {
+				if theirs == nil && !isRecovered(failure, v.ops) {
 					g.aborted = textfmt.AppendUnique(g.aborted, textfmt.SanitizeCell(failure.Op))
 				}
 			case theirs == nil || theirs.Bytes == 0:
@@ -129,10 +149,11 @@ func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []s
 			g.aborted = nil // the lost cases name the same tests
 		}
 		if side > 0 {
-			g.crashes = newCrashesText(sides[0].Results, sides[side].Results, v.ops)
+			g.crashes, g.excused = judgeCrashes(sides[0].Results, sides[side].Results, v.ops)
+			g.stops = judgeStops(sides[0].Results, sides[side].Results, v.ops)
 		}
 		if side > 0 || g.lost != nil { // a directory of earlier results may hold a run that was interrupted long ago
-			g.end = cmp.Or(g.crashes, v.end)
+			g.end = cmp.Or(g.crashes, g.excused, v.end)
 		}
 	}
 	return gaps

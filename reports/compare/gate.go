@@ -5,12 +5,103 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
 // ErrLost means that a variant has no case in common with the baseline because it crashed or was cut off.
 var ErrLost = errors.New("lost its results")
+
+// Gate is the verdict of --fail-if. It passes unless it has regressions, is undecided, or its conclusion has failed.
+type Gate struct {
+	Regressions []string
+	Undecided   string                // why the lack of regressions is no pass, and what to do
+	Hidden      string                // of a pass: the losses beyond the threshold that noise could hide
+	Conclusion  conclusion.Conclusion // that of the comparison, with what follows from the threshold
+}
+
+// ApplyGate judges whether a variant takes longer than the baseline by the fraction by.
+func ApplyGate(c *Comparison, by float64) Gate {
+	g := Gate{Regressions: c.Regressions(by), Conclusion: c.Conclude()}
+	end := &g.Conclusion
+	if g.Regressions != nil || end.Failed() {
+		end.Verdict = record.Fail
+		return g
+	}
+	threshold := max(by, c.Margin) // no number of launches makes a loss within the margin significant
+	switch stops, untested, losses := c.stopsText(), c.Untested(), c.noisyLosses(threshold); {
+	case stops != "":
+		g.leaveUndecided(stops, "find out whether those launches hang; if they only ran out of time, remove their logs")
+	case untested != "":
+		g.Undecided, end.Verdict = untested, record.Unknown
+	case losses != nil:
+		why := fmt.Sprintf("noise keeps a median loss above %s from being significant: %s", textfmt.Percent(threshold), textfmt.Some(losses))
+		g.leaveUndecided(why, "add launches: "+c.noiseAdvice())
+	default:
+		g.Hidden = c.hiddenLossText(threshold)
+		end.Note = joinClauses(g.Hidden, end.Note)
+	}
+	return g
+}
+
+func (g *Gate) leaveUndecided(why, next string) {
+	g.Conclusion.Verdict, g.Conclusion.Nodes, g.Conclusion.Next = record.Unknown, "UNKNOWN: "+why, next
+	g.Undecided = joinClauses(why, next)
+}
+
+// stopsText names the first variant whose launches may have hung, or returns "".
+func (c *Comparison) stopsText() string {
+	for side := 1; side < len(c.Sides); side++ {
+		if stops := c.gap(side).stops; stops != "" {
+			return c.label(side) + " " + stops
+		}
+	}
+	return ""
+}
+
+// extraTime converts a change of speed to one of time: 20 % slower takes 25 % longer.
+func extraTime(change float64) float64 { return 1/(1+change) - 1 }
+
+// noisyLosses describes the ranges of sizes whose median takes longer by more than the fraction by, in a comparison
+// without regressions.
+func (c *Comparison) noisyLosses(by float64) (found []string) {
+	for side := 1; side < len(c.Sides); side++ {
+		for _, v := range c.curves(side) {
+			for _, r := range v.ranges {
+				isCostOfMoreRanks := v.rows[0].byBusbw && r.Class == sizerange.Small && r.Direction == sizerange.Slower
+				if extra := extraTime(r.Change); extra > by && !isCostOfMoreRanks {
+					found = append(found, fmt.Sprintf("%s takes %s longer for %s messages (%s)",
+						c.label(side), textfmt.Percent(extra), r.Class, v.rows[0].curveTitle()))
+				}
+			}
+		}
+	}
+	return found
+}
+
+// hiddenLossText says where the confidence intervals allow a time that is longer by more than the fraction by, or returns "".
+func (c *Comparison) hiddenLossText(by float64) string {
+	var texts []string
+	for side := 1; side < len(c.Sides); side++ {
+		rows, open, worst := c.commonRows(side), 0, 0.0
+		for _, r := range rows {
+			if between := r.Cells[side].Between; between != nil && extraTime(between[0]) > by {
+				open, worst = open+1, max(worst, extraTime(between[0]))
+			}
+		}
+		if open > 0 {
+			texts = append(texts, fmt.Sprintf("that %s takes up to %s longer in %d of %s",
+				c.label(side), textfmt.Percent(worst), open, textfmt.Count(len(rows), "case")))
+		}
+	}
+	if texts == nil {
+		return ""
+	}
+	return "the gate passes, but noise could hide " + textfmt.Some(texts)
+}
 
 // Judged returns the number of variant cells that had enough launches for a difference to be significant.
 func (c *Comparison) Judged() (n int) {
@@ -30,8 +121,8 @@ func (c *Comparison) Regressions(by float64) (found []string) {
 			b := &r.Cells[j+1]
 			where := fmt.Sprintf("%s, %s, %s", c.Sides[j+1].Label, r.title(), r.size())
 			switch {
-			case b.Verdict == Slower && 1/(1+*b.Change)-1 >= by:
-				found = append(found, fmt.Sprintf("%s: takes %s longer", where, textfmt.Percent(1/(1+*b.Change)-1)))
+			case b.Verdict == Slower && extraTime(*b.Change) >= by:
+				found = append(found, fmt.Sprintf("%s: takes %s longer", where, textfmt.Percent(extraTime(*b.Change))))
 			case !r.Cells[0].invalid() && (b.Verdict == Wrong || b.Verdict == Beyond || b.Verdict == Failed):
 				found = append(found, fmt.Sprintf("%s: %s, %s", where, b.Verdict, b.Why))
 			}

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -51,8 +52,8 @@ func TestWhichMissingCasesAreRegressions(t *testing.T) {
 		"a test without rows":           {[]records{testWithoutRows(second, cut), wholeFirst}, "in 2 cases"},
 		"it planned one size":           {[]records{testWithoutRows(second, upTo(1)), wholeFirst}, "in 1 case"},
 		"its operation is unknown":      {[]records{testWithoutRows(record.UnknownOp, cut), loggedTest(first, whole, 1)}, "in 2 cases"},
-		"another launch ran it":         {[]records{testWithoutRows(second, cut), wholeFirst, wholeSecond}, ""},
-		"another launch ran all":        {[]records{testWithoutRows(record.UnknownOp, cut), wholeFirst, wholeSecond}, ""},
+		"another launch ran it":         {[]records{testWithoutRows(second, cut), wholeFirst, wholeSecond}, "crashed in 1 of 11"},
+		"another launch ran all":        {[]records{testWithoutRows(record.UnknownOp, cut), wholeFirst, wholeSecond}, "crashed in 1 of 11"},
 		"the baseline lacks it too":     {[]records{testWithoutRows("reduce", cut), wholeFirst, wholeSecond}, "for reduce,"},
 		"a further size fails in busbw": {[]records{wholeFirst, wholeSecond, ownFailure}, "for all_reduce,"},
 	} {
@@ -93,5 +94,79 @@ func TestOneTestedSizeClearsNoOther(t *testing.T) {
 		if (why == "") != isTested || !isTested && !strings.HasPrefix(why, "23 cases of b") {
 			t.Errorf("%d launches: %q", launches, why)
 		}
+	}
+}
+
+// largeMessages returns a side whose launches have these bandwidths at each of eight sizes.
+func largeMessages(label string, busbw ...float64) Side {
+	s := Side{Label: label}
+	for i := range 8 {
+		s.Results = append(s.Results, launchesAt(label, 1<<(20+i), busbw...)...)
+	}
+	return s
+}
+
+func TestGateUnderNoise(t *testing.T) {
+	noisy := append(steadily(5, 40), 20, 20, 20)
+	for name, c := range map[string]struct {
+		baseline                 []float64
+		longer, by               float64
+		found, undecided, hidden bool
+	}{
+		"equal":                      {baseline: steadily(8, 40), by: 0.05},
+		"a clear loss":               {baseline: steadily(8, 40), longer: 0.051, by: 0.05, found: true},
+		"noise, above the threshold": {baseline: noisy, longer: 0.051, by: 0.05, undecided: true},
+		"noise, below the threshold": {baseline: noisy, longer: 0.049, by: 0.05},
+		"noise, within the margin":   {baseline: noisy, longer: 0.019, by: 0.01},
+		"noise that may hide a loss": {baseline: append(steadily(5, 40), 44, 44, 44), by: 0.05, hidden: true},
+	} {
+		sides := []Side{largeMessages("a", c.baseline...), largeMessages("b", steadily(8, 40/(1+c.longer))...)}
+		g := ApplyGate(mustCompare(t, sides, CompareOptions{Margin: 0.02}), c.by)
+		hidden := strings.Contains(g.Conclusion.Note, "longer in 8 of 8 cases")
+		if g.Conclusion.Failed() != c.found || (g.Undecided != "") != c.undecided || hidden != c.hidden {
+			t.Errorf("%s: regressions %q, undecided %q, note %q", name, g.Regressions, g.Undecided, g.Conclusion.Note)
+		}
+		if c.undecided && (g.Conclusion.Verdict != record.Unknown || !strings.Contains(g.Conclusion.Next, "--launches 16")) {
+			t.Errorf("%s: %s; next: %s", name, g.Conclusion.Verdict, g.Conclusion.Next)
+		}
+	}
+}
+
+// Up to three of eight launches on each side are outliers.
+func TestOutliersNeitherHideNorMakeALoss(t *testing.T) {
+	for seed := range uint64(60) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		side := func(label string, busbw float64) Side {
+			launches, outliers := steadily(8, busbw), random.IntN(4)
+			for i := range launches {
+				launches[i] *= 1 + 0.01*random.Float64()
+				if i < outliers {
+					launches[i] = 10 + 35*random.Float64()
+				}
+			}
+			return largeMessages(label, launches...)
+		}
+		for _, busbw := range []float64{40, 36, 28} {
+			g := ApplyGate(mustCompare(t, []Side{side("a", 40), side("b", busbw)}, CompareOptions{Margin: 0.02}), 0.05)
+			if passes := g.Regressions == nil && g.Undecided == ""; passes != (busbw == 40) {
+				t.Errorf("seed %d, %g against 40 GB/s: regressions %q, undecided %q", seed, busbw, g.Regressions, g.Undecided)
+			}
+		}
+	}
+}
+
+// Half of the sizes lose a little, significantly. The others lose much, under noise.
+func TestSmallClearLossHidesNoLargeOne(t *testing.T) {
+	a, b := Side{Label: "a"}, Side{Label: "b"}
+	for i := range 8 {
+		before, after := steadily(8, 40), steadily(8, 36)
+		if i >= 4 {
+			before, after = append(steadily(5, 40), 10, 10, 10), steadily(8, 24)
+		}
+		a.Results = append(a.Results, launchesAt("a", 1<<(20+i), before...)...)
+		b.Results = append(b.Results, launchesAt("b", 1<<(20+i), after...)...)
+	}
+	if g := ApplyGate(mustCompare(t, []Side{a, b}, CompareOptions{Margin: 0.02}), 0.2); g.Regressions != nil || g.Undecided == "" {
+		t.Errorf("regressions %q, undecided %q", g.Regressions, g.Undecided)
 	}
 }

@@ -7,13 +7,9 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
+	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
-)
-
-const (
-	maxSmallMessage = 32 << 10 // up to this size, latency dominates the time
-	minLargeMessage = 1 << 20  // from this size on, bandwidth dominates the time
 )
 
 // A figure is the bandwidth or the latency of one row.
@@ -115,7 +111,7 @@ func newHeadline(rows []*Row, side int) (h headline) {
 	return h
 }
 
-// headlineOfTest returns the headline of one test's rows. A single size gives one figure.
+// headlineOfTest returns the headline of one test's rows. A single size gives one figure, and only a small one has a latency.
 func headlineOfTest(rows []*Row, side int) (h headline) {
 	sizes := sliceutil.Map(rows, func(r *Row) int64 { return r.Bytes })
 	smallest, largest := slices.Min(sizes), slices.Max(sizes)
@@ -131,10 +127,10 @@ func headlineOfTest(rows []*Row, side int) (h headline) {
 	h = headline{mostChanged(bandwidths, side), mostChanged(latencies, side)}
 	switch {
 	case h.bandwidth.row == nil || h.latency.row == nil:
-	case smallest == largest && largest <= maxSmallMessage:
-		h.bandwidth = figure{}
-	case smallest == largest:
+	case smallest > sizerange.MaxSmall:
 		h.latency = figure{}
+	case smallest == largest:
+		h.bandwidth = figure{}
 	default:
 		sameTable := sliceutil.Filter(latencies, func(f figure) bool { return f.row.title() == h.bandwidth.row.title() })
 		h.latency = cmp.Or(mostChanged(sameTable, side), h.latency)

@@ -2,6 +2,7 @@ package compare
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,6 +28,7 @@ func speedLinesOf(t *testing.T, sides ...Side) []string {
 
 func TestKnownHeadlines(t *testing.T) {
 	const gib = 1 << 30 // in 10 ms on eight ranks, its busbw is 187.9 GB/s
+	const median = "median change of speed: "
 	inPlace := func(r *record.Result) { r.InPlace = true }
 	intra := func(r *record.Result) { r.Scope = record.IntraScope }
 	ordinary := curveOf(unedited, 8, 60, gib, 10e3)
@@ -36,44 +38,61 @@ func TestKnownHeadlines(t *testing.T) {
 	}{
 		"half the bandwidth, less latency": {ordinary, curveOf(unedited, 8, 40, gib, 20e3), []string{
 			"b against a: bandwidth 93.95 against 187.9 GB/s at 1 GiB (-50.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
-			"measured once, largest loss: takes twice as long at 1 GiB", "a is faster for large messages, and b for small messages"}},
+			"measured once, largest loss: takes twice as long at 1 GiB",
+			median + "small messages +50.0 % (faster), large messages -50.0 % (slower)",
+			"a is faster for large messages, and b for small messages"}},
 		"a loss between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 40, 1024, 75, gib, 8e3), []string{
 			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
-			"measured once, largest loss: 20.0 % slower at 1 KiB", "b is faster for large messages and for small messages"}},
+			"measured once, largest loss: 20.0 % slower at 1 KiB",
+			median + "small messages +9.5 %, large messages +25.0 % (faster)",
+			"b is slower at 1 KiB (-20.0 %), and faster at 8 B (+50.0 %)", "b is faster for large messages"}},
 		"a gain between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 60, 1024, 40, gib, 10.5e3), []string{
 			"b against a: bandwidth 179.0 against 187.9 GB/s at 1 GiB (-4.8 %)", "latency 60.00 µs against 60.00 µs at 8 B (0.0 %)",
-			"measured once", "largest gain: 50.0 % faster at 1 KiB", "a is faster for large messages"}},
+			"measured once", "largest gain: 50.0 % faster at 1 KiB",
+			median + "small messages +22.5 % (faster), large messages -4.8 %",
+			"b is faster for small messages"}},
 		"size 0, and a size of one side": {append(curveOf(unedited, 0, 1, 2*gib, 20e3), ordinary...),
 			append(curveOf(unedited, 0, 9), ordinary...), []string{"b against a: bandwidth 187.9 against 187.9 GB/s at 1 GiB (0.0 %)",
-				"latency 60.00 µs against 60.00 µs at 8 B (0.0 %)", "measured once"}},
+				"latency 60.00 µs against 60.00 µs at 8 B (0.0 %)", "measured once",
+				median + "small messages 0.0 %, large messages 0.0 %"}},
 		"only size 0": {curveOf(unedited, 0, 1), curveOf(unedited, 0, 9), []string{"b has nothing to compare with a"}},
 		"one large size": {ordinary, curveOf(unedited, gib, 8e3), []string{
-			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "measured once", "b is faster for large messages"}},
+			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "measured once",
+			median + "large messages +25.0 % (faster)",
+			"b is faster for large messages"}},
 		"one small size": {ordinary, curveOf(unedited, 8, 63), []string{
-			"b against a: latency 63.00 µs against 60.00 µs at 8 B (+5.0 %)", "measured once", "a is faster for small messages"}},
+			"b against a: latency 63.00 µs against 60.00 µs at 8 B (+5.0 %)", "measured once",
+			median + "small messages -4.8 %"}},
 		"no large and no small size": {curveOf(unedited, 64<<10, 100, 512<<10, 200), curveOf(unedited, 64<<10, 95, 512<<10, 210), []string{
-			"b against a: bandwidth 4.37 against 4.59 GB/s at 512 KiB (-4.8 %)", "latency 95.00 µs against 100.0 µs at 64 KiB (-5.0 %)",
-			"measured once", "a is faster at 512 KiB, and b at 64 KiB"}},
+			"b against a: bandwidth 4.37 against 4.59 GB/s at 512 KiB (-4.8 %)", "measured once",
+			median + "medium messages +0.1 %"}},
 		"in place changes more": {append(curveOf(inPlace, 8, 50, gib, 10e3), ordinary...),
 			append(curveOf(inPlace, 8, 50, gib, 8e3), curveOf(unedited, 8, 80, gib, 10e3)...), []string{
 				"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %) in all_reduce, in place",
 				"latency 50.00 µs against 50.00 µs at 8 B (0.0 %)",
-				"measured once, largest loss: 25.0 % slower at 8 B in all_reduce, out of place", "b is faster for large messages"}},
+				"measured once, largest loss: 25.0 % slower at 8 B in all_reduce, out of place",
+				median + "small messages -13.4 % (slower), large messages +11.8 % (faster)",
+				"b is faster for large messages, and a for small messages"}},
 		"the scope whose bandwidth changes most": {append(curveOf(intra, 8, 10, gib, 5e3), ordinary...),
 			append(curveOf(intra, 8, 10, gib, 4e3), curveOf(unedited, 8, 240, gib, 11e3)...), []string{
 				"b against a: bandwidth 469.8 against 375.8 GB/s at 1 GiB (+25.0 %) in all_reduce, scope intra",
 				"latency 10.00 µs against 10.00 µs at 8 B (0.0 %)",
 				"measured once, largest loss: takes 4 times as long at 8 B in all_reduce, scope global",
+				median + "small messages 0.0 %, large messages +25.0 % (faster)",
+				"in all_reduce, scope global: b is slower for small messages (-75.0 %)",
 				"in all_reduce, scope intra: b is faster for large messages"}},
 		"link tests": {append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 25), curveOf(ofOp("write_lat"), 8, 2, 1<<20, 30)...),
 			append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 20), curveOf(ofOp("write_lat"), 8, 2.1, 1<<20, 15)...), []string{
 				"b against a: bandwidth 52.43 against 41.94 GB/s at 1 MiB (+25.0 %) in write_bw",
 				"latency 2.100 µs against 2.000 µs at 8 B (+5.0 %) in write_lat", "measured once",
-				"largest gain: twice as fast at 1 MiB in write_lat", "b is faster for large messages, and a for small messages"}},
+				"largest gain: twice as fast at 1 MiB in write_lat",
+				median + "small messages 0.0 %, large messages +25.0 % (faster)",
+				"in write_lat: b is faster for large messages (+100 %)", "in write_bw: b is faster for large messages"}},
 		// Its bus factor is 1.875 instead of 1.75.
 		"more ranks": {ordinary, curveOf(ofRanks(16), 8, 61, gib, 10e3), []string{
 			"b against a: bandwidth 201.3 against 187.9 GB/s at 1 GiB (+7.1 %)", "latency 61.00 µs against 60.00 µs at 8 B (+1.7 %)",
-			"measured once", "b is faster for large messages"}},
+			"measured once",
+			median + "small messages -1.6 %, large messages +7.1 %"}},
 	} {
 		expectListed(t, name, strings.Join(c.want, "\n"), strings.Join(speedLinesOf(t, Side{"a", c.a}, Side{"b", c.b}), "\n"))
 	}
@@ -91,12 +110,12 @@ func TestTheFastestOfSeveralVariants(t *testing.T) {
 		first    string
 		want     []string
 	}{
-		{[]Side{once("b", 1.5, 1.2), once("c", 0.5, 1.4)}, "c", []string{"largest loss: takes twice as long at 8 B; c is the fastest for " +
-			"large messages (1 GiB), and b for small messages (8 B); b against a: bandwidth 1.29 against 1.07 GB/s"}},
-		{[]Side{once("b", .9, .9), once("c", 1, .8)}, "c", []string{"; a is the fastest for large messages (1 GiB); b against"}},
-		{[]Side{once("b", 1.1, 1.1), wrong}, "w", []string{"; b is the fastest for large messages (1 GiB) and for small"}},
-		{[]Side{once("b", 1.1, 3), short}, "b", []string{"; short is the fastest for small messages (8 B); "}},
-		{append(many, once("best", 0.8, 1.03)), "v0", []string{"best is the fastest for large", "20.0 % slower at 8 B; 3 more variants"}},
+		{[]Side{once("b", 1.5, 1.2), once("c", 0.5, 1.4)}, "c", []string{"largest loss: takes twice as long at 8 B", "; c is the fastest for " +
+			"large messages (at 1 GiB), and b for small messages (at 8 B); b against a: bandwidth 1.29 against 1.07 GB/s"}},
+		{[]Side{once("b", .9, .9), once("c", 1, .8)}, "c", []string{"; a is the fastest for large messages (at 1 GiB); b against"}},
+		{[]Side{once("b", 1.2, 1.2), wrong}, "w", []string{"measured once; b is the fastest for large messages (at 1 GiB) and for small"}},
+		{[]Side{once("b", 1.1, 3), short}, "b", []string{"; short is the fastest for small messages (at 8 B); "}},
+		{append(many, once("best", 0.8, 1.13)), "v0", []string{"best is the fastest for large", "20.0 % slower at 8 B", "; 3 more variants"}},
 	} {
 		got := strings.Join(speedLinesOf(t, append([]Side{once("a", 1, 1)}, c.variants...)...), "; ")
 		for _, want := range c.want {
@@ -138,20 +157,22 @@ func TestKnownFastestSide(t *testing.T) {
 	for name, c := range map[string]struct {
 		baseline      string
 		first, second Cell
-		want          string
+		want          []int
 	}{
-		"the larger gain":            {"", gain, judgedCell(Faster, 0.6), "2 true"},
-		"only a significant gain":    {"", judgedCell(Same, 2), gain, "2 true"},
-		"an untested gain of 2.1 %":  {"", judgedCell(TooFew, 0.021), loss, "1 true"},
-		"an untested gain of 1.9 %":  {"", judgedCell(TooFew, 0.019), loss, "0 false"},
-		"all are slower":             {"", loss, loss, "0 true"},
-		"unless the baseline failed": {Failed, loss, loss, "0 false"},
-		"one may be as fast":         {"", loss, same, "0 false"},
+		"the larger gain":            {"", gain, judgedCell(Faster, 0.7), []int{2}},
+		"nearly equal gains":         {"", gain, judgedCell(Faster, 0.51), []int{1, 2}},
+		"only a significant gain":    {"", judgedCell(Same, 2), gain, []int{2}},
+		"an untested gain of 10.1 %": {"", judgedCell(TooFew, 0.101), loss, []int{1}},
+		"an untested gain of 9.9 %":  {"", judgedCell(TooFew, 0.099), loss, nil},
+		"all are slower":             {"", loss, loss, []int{0}},
+		"unless the baseline failed": {Failed, loss, loss, nil},
+		"one may be as fast":         {"", loss, same, nil},
 	} {
 		got := comparisonOf([]Cell{c.first}, []Cell{c.second})
 		got.Rows[0].Cells[0].Verdict = c.baseline
-		side, ok := got.fastest(figure{row: &got.Rows[0]}, []int{1, 2})
-		expectListed(t, name, c.want, side, ok)
+		if sides := got.fastest(got.commonRows(1, 2), []int{1, 2}).sides; !slices.Equal(sides, c.want) {
+			t.Errorf("%s: sides %v, expected %v", name, sides, c.want)
+		}
 	}
 }
 

@@ -6,20 +6,17 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
-
-// minUntestedChange is the fraction by which a time must differ to be worth stating without a test. It is our choice:
-// single launches often differ by a few percent.
-const minUntestedChange = 0.1
 
 // An outcome is how a variant compares with the baseline over all rows.
 type outcome struct {
 	side int
 	headline
 	sizes, faster, slower int    // the numbers of sizes: all, and those with a significant change
-	gain, loss            *Row   // the largest that are significant, or untested and above minUntestedChange; or nil
+	gain, loss            *Row   // the largest that are significant, or untested and above sizerange.MinUntestedChange; or nil
 	launches              int    // the fewest of the rows that have too few for a test; 0 if all have enough
 	predicted             bool   // in some row
 	hidden                string // where noise hides large differences, or ""
@@ -40,16 +37,9 @@ func magnitude(change float64) float64 { return math.Abs(math.Log1p(change)) }
 // isInsignificant reports whether the cell had enough launches for a test, which found no difference.
 func (c *Cell) isInsignificant() bool { return c.Verdict == Same && !c.underpowered }
 
-// direction returns 1 if the cell is faster than the baseline, -1 if it is slower, and otherwise 0. Without a test, its speed
-// or its time must differ by more than the fraction by.
-func (c *Cell) direction(by float64) int {
-	switch untested := c.lacksLaunches() || c.Verdict == Guessed; {
-	case c.Verdict == Faster, untested && *c.Change > by:
-		return 1
-	case c.Verdict == Slower, untested && 1/(1+*c.Change)-1 > by:
-		return -1
-	}
-	return 0
+// direction says whether the cell is faster than the baseline. It must have a Change.
+func (c *Cell) direction() sizerange.Direction {
+	return sizerange.Point{Change: *c.Change, Evidence: c.evidence()}.Direction()
 }
 
 // commonRows returns the rows in which all these variants have a change. Size 0 measures neither latency nor bandwidth.
@@ -82,10 +72,10 @@ func (c *Comparison) outcome(side int) outcome {
 		case x.Inconclusive:
 			noisy[r.Bytes], hidden = true, max(hidden, reach(*x.Between))
 		}
-		switch x.direction(minUntestedChange) {
-		case 1:
+		switch x.direction() {
+		case sizerange.Faster:
 			o.gain = largerChange(o.gain, r, side)
-		case -1:
+		case sizerange.Slower:
 			o.loss = largerChange(o.loss, r, side)
 		}
 	}

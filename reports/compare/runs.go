@@ -117,8 +117,12 @@ func rounding(r *record.Result) int64 {
 }
 
 // endText says how a run ended early, to follow the name of its side. It returns "" unless that is certain.
-func (u *run) endText() string {
+// sideFailed is true if any launch of that side crashed or had wrong data.
+func (u *run) endText(sideFailed bool) string {
 	if failure := cmp.Or(u.first.LogFailure(), u.first.Error); failure != "" && u.first.IsImported() {
+		if !sideFailed { // as at a time limit
+			return "ended early: " + textfmt.Sanitize(failure, 200)
+		}
 		return "failed: " + textfmt.Sanitize(failure, 200)
 	}
 	if u.isIncomplete() {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -193,7 +194,7 @@ func (t *Tuning) winsInEveryTable(band *Band, trials []Trial, base *record.Resul
 // lineFor returns a line for the size and communicator of r, without a choice.
 func lineFor(r *record.Result) tunerLine {
 	l := tunerLine{op: r.Op, from: uint64(r.Bytes), to: uint64(r.Bytes), nodes: r.NodesPerGroup(), ranks: r.Ranks}
-	if strings.Contains(r.Effective[record.NCCLTransports], "MNNVL") { // NCCL counts an NVLink domain as one node
+	if ncclpath.Of(r.Effective).NVLink { // NCCL counts an NVLink domain as one node
 		l.nodes = anyCount
 	}
 	return l

@@ -28,6 +28,8 @@ type Tuning struct {
 	Advice   *Advice  `json:"advice,omitempty"`      // set by Advise
 	Drift    *Drift   `json:"drift,omitempty"`
 	Warnings []string `json:"warnings,omitempty"`
+	// Cures are the settings that always work where the baseline always fails, the safest and shortest first.
+	Cures []int `json:"cures,omitempty"`
 	// Incomplete says why the sweep lacks launches. The caller sets it.
 	Incomplete string `json:"incomplete,omitempty"`
 	// FollowUp is the next step if there is an UnusedGain. The caller sets it.
@@ -139,6 +141,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 			t.carriers = append(t.carriers, carrierChanges(sides, i, cases, order)...)
 		}
 	}
+	t.findCures(slices.Concat(t.baseline, twice))
 	rangeOf := t.resolution(len(rows))
 	sameBand := func(a, b Row) bool { return a.title() == b.title() && rangeOf(a.Bytes) == rangeOf(b.Bytes) }
 	for _, band := range sliceutil.Runs(rows, sameBand) {

@@ -7,12 +7,13 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
 // bandEnds are the largest sizes of the latency-bound and the intermediate band. Larger sizes are bandwidth-bound.
-var bandEnds = []int64{maxSmallMessage, 4 << 20}
+var bandEnds = []int64{sizerange.MaxSmall, 4 << 20}
 
 // Bands returns the number of bands that sizes fall into.
 func Bands(sizes []int64) int {

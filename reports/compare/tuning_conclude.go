@@ -14,7 +14,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// Conclude returns the headline of a sweep, its advice with the gain, and the next step.
+// Conclude returns the advice of a sweep with its gain, the speed behind it, and the next step.
 func (t *Tuning) Conclude() conclusion.Conclusion {
 	c := conclusion.Conclusion{Verdict: record.Pass}
 	var out, inert, failed, findings []string
@@ -53,16 +53,20 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	}
 	c.Behind = strings.Join(findings, "; ")
 	switch {
+	case t.Cures != nil:
+		t.concludeCure(&c)
+	case t.LacksBaseline():
+		c.Verdict, c.Speed, c.Next = record.Unknown, "no result: the baseline failed", t.nextWithoutBaseline()
 	case t.AllFailed():
-		c.Verdict, c.Speed, c.Next = record.Unknown, nothingToCompare, "correct what the report lists after \"no result\", and sweep again"
+		c.Verdict, c.Speed, c.Next = record.Unknown, nothingToCompare, nextAfterNoResult
 	case t.Tests == 0:
 		c.Verdict, c.Advice = record.Unknown, t.untestedText()
 	case a != nil:
 		t.concludeAdvice(&c, a)
-		c.Title = conclusion.SpeedLines(c.Advice)[0]
 	default:
 		t.concludeWithoutAdvice(&c)
 	}
+	c.Title = conclusion.SpeedLines(c.Advice)[0]
 	c.Note = joinClauses(c.Note, t.leanerText(a))
 	if slices.ContainsFunc(t.baseline, func(r record.Result) bool { return r.Engine == record.NativeEngine }) {
 		c.Note = joinClauses(NativeSweepNote, c.Note)
@@ -70,6 +74,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	for _, what := range t.unjudged() {
 		c.AddUnjudged(what)
 	}
+	c.AddUnjudged(conclusion.LoweredSizes(t.baseline))
 	// A setting may be meant to change the link, so that is no gap.
 	c.Note = joinClauses(c.Note, textfmt.Some(sliceutil.Map(t.carriers, func(change carrierChange) string { return change.text })))
 	if len(out) > 0 {
@@ -86,9 +91,16 @@ const NativeSweepNote = "this sweep measures busbw's own schedules (the native e
 	"to sweep NCCL, add --engine nccl, or engine: nccl in a matrix"
 
 const (
-	nothingToCompare = "no result: all variants failed"
-	keepSettings     = "keep the current settings"
+	nothingToCompare  = "no result: all variants failed"
+	nextAfterNoResult = "correct what the report lists after \"no result\", and sweep again"
+	keepSettings      = "keep the current settings"
 )
+
+// LacksBaseline reports whether the baseline has only errors.
+func (t *Tuning) LacksBaseline() bool {
+	base := &t.Settings[0]
+	return base.failed && base.Launches == 0 && base.Out == ""
+}
 
 // AllFailed reports whether each setting but the baseline has only errors.
 func (t *Tuning) AllFailed() bool {

@@ -39,6 +39,8 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 		if base[0].Error != "" || mine[0].Error != "" { // a failed case reports nothing else
 			if base[0].Error == "" {
 				note("fails")
+			} else if mine[0].Error == "" && !slices.ContainsFunc(base, func(r record.Result) bool { return r.Error == "" }) {
+				note("runs where the baseline fails")
 			}
 			continue
 		}

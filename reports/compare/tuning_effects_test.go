@@ -31,7 +31,7 @@ func TestKnownEffectsOfASetting(t *testing.T) {
 		"in one of two cases": {slices.Concat(one(ofBytes(4)), one(small), one()),
 			slices.Concat(one(small), one(asTree), one(ofBytes(2))), "1 1 2 [] []"},
 		"a failure":                {one(), one(asFailed, asTree), "1 - [] []"},
-		"a failed baseline":        {one(asFailed), one(asTree), "0 - [] []"},
+		"a failed baseline":        {one(asFailed), one(asTree), "1 - [] []"},
 		"a plugin's variable":      {nccl(stringMap{"FI_Y": "1"}, log), nccl(stringMap{"FI_X": "1", "FI_Y": "1"}, log), "1 - [] []"},
 		"a tuner file":             {nccl(nil, log), nccl(stringMap{"NCCL_TUNER_CONFIG_FILE": "f"}, log), "1 - [] []"},
 		"NCCL read it":             {nccl(y, y), nccl(x, x), "0 - [] [NCCL_X NCCL_Y]"},

@@ -53,7 +53,7 @@ func (t *Tuning) subject() int {
 	return gain.Setting
 }
 
-// concludeSpeed states the headline and the largest loss of the advice's subject, or else of the setting that changed most.
+// concludeSpeed states the headline, the largest loss and the ranges of the advice's subject, or else of the setting that changed most.
 // Without advice, it also names the other settings that lose, because the table shows only the best at each size.
 func (t *Tuning) concludeSpeed(out *conclusion.Conclusion, c *Comparison) {
 	subject := t.subject()
@@ -74,9 +74,16 @@ func (t *Tuning) concludeSpeed(out *conclusion.Conclusion, c *Comparison) {
 		return
 	}
 	first := all[0]
-	out.Title = joinClauses(c.headlineTexts(first, "")...)
-	if t.advice() != nil {
-		out.Speed = joinClauses(out.Title, c.lossText(first, c.tableOf(first.headline)))
+	figures, ranges := joinClauses(c.headlineTexts(first, "")...), joinClauses(c.rangeTexts(first)...)
+	if a := t.advice(); a != nil {
+		loss := c.lossText(first, c.tableOf(first.headline))
+		if a.Setting == 0 { // the tuner file's rules are listed with their own ranges
+			ranges = ""
+			if first.loss != nil && !a.uses(first.side, first.loss) {
+				loss += ", which the tuner file avoids"
+			}
+		}
+		out.Speed = joinClauses(figures, loss, ranges)
 		return
 	}
 	var losers []string
@@ -85,8 +92,15 @@ func (t *Tuning) concludeSpeed(out *conclusion.Conclusion, c *Comparison) {
 			losers = append(losers, t.label(o.side)+" ("+c.lossText(o, "")+")")
 		}
 	}
-	out.Speed = joinClauses(out.Title, c.summaryText(first))
+	out.Speed = joinClauses(figures, c.summaryText(first), ranges)
 	if losers != nil {
 		out.Speed += "; other settings that are slower at some sizes: " + textfmt.Some(losers)
 	}
+}
+
+// uses reports whether the tuner file may choose a setting for a row's operation and size.
+func (a *Advice) uses(setting int, r *Row) bool {
+	return slices.ContainsFunc(a.won, func(b *Band) bool {
+		return b.beatsBaseline(setting) && b.firstRow.Op == r.Op && b.From <= r.Bytes && r.Bytes <= b.To
+	})
 }

@@ -129,7 +129,7 @@ func (t *Tuning) verdictCell(b *Band, e *Entry) string {
 // settingLines returns the problems of each setting, and with effects also what it changed.
 func (t *Tuning) settingLines(effects bool) (lines []string) {
 	for i, s := range t.Settings {
-		if i == 0 {
+		if i == 0 && !t.LacksBaseline() {
 			continue
 		}
 		switch {

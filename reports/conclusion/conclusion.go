@@ -26,6 +26,7 @@ type Conclusion struct {
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
 	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
 
+	Faster   string `json:"faster,omitempty"`     // runs of several algorithms: which is faster at which sizes
 	Advice   string `json:"advice,omitempty"`     // sweeps: what to set, and why
 	Unjudged string `json:"not_judged,omitempty"` // what the command was asked to judge, and did not
 
@@ -85,6 +86,7 @@ const (
 	StatusLabel     = "status"
 	ValidationLabel = "validation"
 	SpeedLabel      = "speed"
+	FasterLabel     = "faster"
 	AdviceLabel     = "advice"
 	LimitLabel      = "limit"
 	FindingsLabel   = "findings"
@@ -107,8 +109,9 @@ func (c *Conclusion) Rows() [][2]string {
 	add(ResultLabel, c.Nodes)
 	add(StatusLabel, c.Status)
 	add(ValidationLabel, c.Data)
-	add(SpeedLabel, c.Speed)
 	add(AdviceLabel, c.Advice)
+	add(SpeedLabel, c.Speed)
+	add(FasterLabel, c.Faster)
 	add(LimitLabel, c.Limit)
 	add(FindingsLabel, c.Behind)
 	add(ChangeLabel, c.Change)
@@ -116,6 +119,11 @@ func (c *Conclusion) Rows() [][2]string {
 	add(NoteLabel, c.Note)
 	add(NextLabel, c.Next)
 	return rows
+}
+
+// HasParts reports whether the row with this label is shown as its SpeedLines.
+func HasParts(label string) bool {
+	return label == SpeedLabel || label == FasterLabel || label == AdviceLabel
 }
 
 // SpeedLines returns the parts of the speed line: one for each operation, and one for each threshold.
@@ -133,7 +141,7 @@ func WriteRows(w io.Writer, verdict record.Verdict, rows [][2]string) error {
 	for i, row := range rows {
 		label := fmt.Sprintf("%-*s", labelWidth, row[0])
 		text := textfmt.SanitizeText(row[1])
-		hasParts := row[0] == SpeedLabel || row[0] == AdviceLabel
+		hasParts := HasParts(row[0])
 		if row[0] == NextLabel || row[0] == RetestLabel || hasParts {
 			text = textfmt.Printable(row[1]) // a command must stay whole, and no operation may be cut off
 		}

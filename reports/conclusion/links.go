@@ -51,6 +51,12 @@ func fromLinkTests(measurements []record.Measurement) Conclusion {
 		}
 	}
 	c.Speed = strings.Join(parts, "; ")
+	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.Wrong != nil }) { // only in GPU memory
+		c.setValidation(measurements)
+	}
+	if c.Verdict == record.Fail {
+		c.Next = "busbw check"
+	}
 	return c
 }
 

@@ -19,7 +19,7 @@ func betweenNodes(link, channels string) record.Result {
 
 func TestWhichPathsResultsLeaveUnjudged(t *testing.T) {
 	tcp, verbs := betweenNodes(record.LinkTCP, ""), betweenNodes(record.LinkVerbs, "")
-	nvlink, network := betweenNodes(record.LinkNCCL, MNNVLTransport), betweenNodes(record.LinkNCCL, MNNVLTransport+", NET/IB/0")
+	nvlink, network := betweenNodes(record.LinkNCCL, "P2P/MNNVL"), betweenNodes(record.LinkNCCL, "P2P/MNNVL, NET/IB/0")
 	failed, withinNodes, watched := network, network, verbs
 	failed.Error, withinNodes.Scope, watched.Verb = "timed out", record.IntraScope, record.WatchVerb
 	const onlyNVLink = "NCCL over the network"
@@ -49,7 +49,7 @@ func TestWhichPathsResultsLeaveUnjudged(t *testing.T) {
 func TestOnlyASettingThatTurnsRDMAOffExcusesTCP(t *testing.T) {
 	for value, want := range map[string]bool{"": true, "0": true, "1": false} {
 		r := betweenNodes(record.LinkTCP, "")
-		r.Notes, r.Config = []string{record.TCPFallbackNote}, map[string]string{"NCCL_IB_DISABLE": value}
+		r.Gaps, r.Config = record.Gaps{record.GapRDMA: ""}, map[string]string{"NCCL_IB_DISABLE": value}
 		if _, fellBack := TCPFallback(&r); fellBack != want {
 			t.Errorf("NCCL_IB_DISABLE=%s: a fallback is %t", value, fellBack)
 		}

@@ -2,11 +2,10 @@ package conclusion
 
 import (
 	"slices"
-	"strings"
 
 	"busbw/collectives/ncclenv"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/ncclpath"
 )
 
 // A Path is what carried the data of a result between nodes.
@@ -22,15 +21,15 @@ const (
 
 // PathOf returns the path of a result.
 func PathOf(r *record.Result) Path {
-	channels := ChannelsOf(r.Effective)
+	channels := ncclpath.Of(r.Effective)
 	switch {
 	case r.NodesPerGroup() < 2:
 		return NoPath
 	case r.UsesLink(record.LinkTCP) || channels.Sockets:
 		return OverTCP
-	case r.UsesLink(record.LinkVerbs) || channels.Network:
+	case r.UsesLink(record.LinkVerbs) || channels.RDMA:
 		return OverRDMA
-	case channels.NVLink:
+	case channels.OnlyNVLink():
 		return OverNVLink
 	}
 	return NoPath
@@ -55,24 +54,17 @@ func AsksForTCP(r *record.Result) bool {
 	return value != "" && value != "0"
 }
 
-// NoteAfter returns the rest of the first note of r that begins with prefix.
-func NoteAfter(r *record.Result, prefix string) (rest string, found bool) {
-	for _, note := range r.Notes {
-		if rest, found = strings.CutPrefix(note, prefix); found {
-			return textfmt.Sanitize(rest, 300), true
-		}
-	}
-	return "", false
-}
-
 // TCPFallback returns why a result went over TCP, if a node has RDMA devices and nobody has turned them off.
 func TCPFallback(r *record.Result) (why string, fellBack bool) {
-	why, fellBack = NoteAfter(r, record.TCPFallbackNote)
+	why, fellBack = r.Gaps.Lookup(record.GapRDMA)
 	return why, fellBack && PathOf(r) == OverTCP && !AsksForTCP(r)
 }
 
 // RDMAGap is what a test over TCP leaves unjudged on nodes that have RDMA ports.
 const RDMAGap = "the RDMA ports, because the data went over TCP"
+
+// MNNVLVariable is the variable that keeps NCCL from using NVLink between nodes if it is 0 (NCCL's src/init.cc).
+const MNNVLVariable = "NCCL_MNNVL_ENABLE"
 
 // WithoutMNNVL is the setting that makes NCCL use the network between the trays of a rack.
 const WithoutMNNVL = MNNVLVariable + "=0"
@@ -107,11 +99,11 @@ func (g *PathGaps) Add(r *record.Result) {
 	} else if path == OverTCP && r.Network.Ports > 0 && g.RDMA == "" {
 		g.RDMA = RDMAGap
 	}
-	if why, ok := NoteAfter(r, record.NoGPUDirectNote); ok {
+	if why, ok := r.Gaps.Lookup(record.GapGPUDirect); ok {
 		g.GPUDirect = "GPUDirect RDMA, because no port can use GPU memory (" + why + ")"
 	}
-	if rest, ok := NoteAfter(r, record.FewerPortsNote); ok {
-		g.Ports = "some RDMA ports, because " + record.FewerPortsNote + rest
+	if rest, ok := r.Gaps.Lookup(record.GapPorts); ok {
+		g.Ports = "some RDMA ports, because " + rest
 	}
 	if r.OnNCCL() {
 		g.overNVLink, g.overNetwork = g.overNVLink || path == OverNVLink, g.overNetwork || path != OverNVLink

@@ -17,9 +17,6 @@ const (
 	NextNetwork = WithoutMNNVL + " busbw run --join NODE --engine nccl -e 8G"
 )
 
-// SkippedScopeNote begins the note of results whose run was asked for a scope that it could not measure.
-const SkippedScopeNote = "skipped scope "
-
 // FromResults summarizes results, and judges each run by its stored --min.
 func FromResults(results []record.Result) Conclusion {
 	c := Summarize(results)
@@ -41,13 +38,14 @@ func Summarize(results []record.Result) Conclusion {
 	for _, gap := range paths.List() {
 		c.AddUnjudged(gap)
 	}
-	for i := range measurements {
-		if rest, ok := NoteAfter(&measurements[i].Result, SkippedScopeNote); ok {
+	for i := range results {
+		if rest, ok := results[i].Gaps.Lookup(record.GapScopes); ok {
 			c.AddUnjudged("scope " + rest)
 		}
 	}
+	c.AddUnjudged(LoweredSizes(results))
 	all := headlines(measurements)
-	c.Speed = speedOfImports(measurements)
+	c.Speed, c.Faster = speedOfImports(measurements), fasterText(measurements)
 	var first headline
 	if len(all) > 0 {
 		first = all[0]
@@ -77,13 +75,23 @@ func Summarize(results []record.Result) Conclusion {
 	case c.Verdict == record.Fail && imported:
 		c.Next = "busbw import on the log shows how each test ended; fix the cause and measure again"
 	case c.Verdict == record.Fail:
-		c.Next = NextResume
+		c.Next = NextAfterErrors(results)
 	case slow || slowNetwork != nil:
 		c.Next, c.Slow = NextPairs, true
 	case paths.OnlyNVLink():
 		c.Next = NextNetwork
 	}
 	return c
+}
+
+// LoweredSizes names the sizes that a run has left out because they exceed the memory of its GPUs, or returns "".
+func LoweredSizes(results []record.Result) string {
+	for i := range results {
+		if from := results[i].LoweredFrom; from > 0 {
+			return "larger sizes up to " + textfmt.Size(from) + ", whose buffers do not fit in GPU memory"
+		}
+	}
+	return ""
 }
 
 // setValidation sets the verdict and the validation line, which also counts the measurements that did not complete.

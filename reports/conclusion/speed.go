@@ -329,7 +329,7 @@ func (h headline) limitText(nameOp bool) string {
 func (h headline) belowLineRate() *record.Measurement {
 	for _, m := range h.fastest {
 		share, ok := m.Share()
-		isRated := ok && m.Scope == record.CrossScope && !m.Limit.Measured()
+		isRated := ok && m.Scope == record.CrossScope && !m.Limit.Measured() && !m.IsImported() // a log's rate is only stated
 		if isRated && m.RequestedBytes() >= bandwidthBoundBytes && share < healthyPortShare {
 			return m
 		}

@@ -162,6 +162,7 @@ const (
 	Member           = "member"
 	Hardware         = "hardware"
 	Launch           = "launch"
+	PacketLoss       = "packet-loss"
 	NICLoopback      = "nic-loopback"
 	GPUCopy          = "gpu-copy"
 	GPUPeerCopy      = "gpu-peer-copy"
@@ -346,6 +347,7 @@ func All() []Entry {
 		{Member, Setup, Reported, OtherTest, worker, state, "an expected node is not a member of the cluster"},
 		{Hardware, Node, Counted, Check, anyCount, state, "GPUs, NVLinks and ports of a node, against the profile"},
 		{Launch, Node, Circumstantial, OtherTest, worker, state, "a node caused a launch to fail"},
+		{PacketLoss, Fabric, Circumstantial, OtherTest, noPart, state, "TCP segments that were lost between nodes during the tests"},
 		{NICLoopback, Node, Measured, DeviceTest, loopback, state, "loopback bandwidth of each RDMA port"},
 		{GPUCopy, Node, Measured, DeviceTest, hostCopy, state, "copy bandwidth between the host and each GPU"},
 		{GPUPeerCopy, Node, Measured, DeviceTest, peerCopy, state, "copy bandwidth between the GPUs of a node"},

@@ -149,6 +149,9 @@ func (g GPU) IsCard() bool { return g.Form == Card || g.Form == BridgedCard }
 // IsModule reports whether a baseboard or a rack connects the GPU to others.
 func (g GPU) IsModule() bool { return g.Form == Board || g.Form == Rack }
 
+// MayBeCard reports whether the GPU is a card, or is unlisted and states no other form. Most unlisted models are older cards.
+func (g GPU) MayBeCard() bool { return g.IsCard() || !g.IsListed() && g.Form == 0 }
+
 // NVLinkGBps returns the payload rate of all wired links per direction, or 0 if their number is unknown.
 func (g GPU) NVLinkGBps() float64 { return float64(g.Links) * g.Family.NVLink().GBps }
 

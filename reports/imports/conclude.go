@@ -115,12 +115,20 @@ func (t *Text) MarkFailed(results []record.Result) {
 	ends.MarkFailed(results)
 }
 
+// Failure returns why the texts of e are bad, or "" if they have no other fault than wrong data. results are theirs.
+func (e *Ends) Failure(results []record.Result) string {
+	if !e.bad || e.cause == "" && e.failed+e.hung == 0 && record.HasWrongData(results) {
+		return ""
+	}
+	return cmp.Or(e.cause, e.Reason(nil))
+}
+
 // MarkFailed is like [Text.MarkFailed], for the texts of e.
 func (e *Ends) MarkFailed(results []record.Result) {
-	if !e.bad || e.cause == "" && e.failed+e.hung == 0 && record.HasWrongData(results) {
+	cause := e.Failure(results)
+	if cause == "" {
 		return
 	}
-	cause := cmp.Or(e.cause, e.Reason(nil))
 	for i := range results {
 		if r := &results[i]; r.Error == "" && r.Stated != nil {
 			stated := *r.Stated // records may share it

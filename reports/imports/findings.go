@@ -112,7 +112,8 @@ func slowNICs(rates []parser.NICRate, runs []Run) (findings []record.Finding) {
 		run := &runs[r.Run]
 		findings = append(findings, record.Finding{
 			ID: findingid.SlowDevice, Verdict: record.Warn, Subject: r.NIC,
-			Got: fmt.Sprintf("%.1f Gb/s, %.0f %% of the other NICs", r.Gbps, 100*r.Gbps/typical), Want: fmt.Sprintf("%.1f Gb/s", typical),
+			Got:      fmt.Sprintf("%s Gb/s, %s of the other NICs", textfmt.PreciseRate(r.Gbps), textfmt.Percent(r.Gbps/typical)),
+			Want:     textfmt.PreciseRate(typical) + " Gb/s",
 			Evidence: []record.Evidence{{From: run.Run, Value: fmt.Sprintf("%s at line %d", run.Op, run.Line)}},
 			Remedy:   "unless it is a slower model, check the port rate and the PCIe link at both ends (busbw check)",
 		})

@@ -90,7 +90,7 @@ func (j *Job) addRun(run *Run, hasWrongRows bool) {
 		ID: findingid.TestFailure, Subject: "the test", Verdict: record.Fail, Remedy: "busbw import shows the test's results",
 		Evidence: []record.Evidence{nccllog.Quote{Text: run.Tool, Line: run.Line}.Evidence("the log")},
 	}}
-	if len(run.Hosts) == 1 {
+	if len(run.Hosts) == 1 && run.RanksFrom == parser.Listed {
 		p.Line = run.Line
 	}
 	switch {

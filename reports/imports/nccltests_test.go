@@ -479,3 +479,15 @@ func TestGroupsOfDifferentSizes(t *testing.T) {
 		t.Errorf("2 groups of %s", got)
 	}
 }
+
+func TestOnlyRankZeroIsListed(t *testing.T) {
+	const rank = "#  Rank  0 Group  0 Pid  1 on a device  0 [0000:05:00] NVIDIA H100\n"
+	for _, title := range []string{"", "# Collective test starting: all_reduce_perf\n"} {
+		for ranks, nodes := range map[int]int{1: 1, 2: 0, 8: 0, 32: 0} {
+			_, all := importText(t, title+rank+newHead+sweepOf(float64(ranks), 20, 30, 50))
+			if r := all[0]; r.Ranks != ranks || r.Nodes != nodes {
+				t.Errorf("%q: %d ranks on %d nodes, want %d on %d", title, r.Ranks, r.Nodes, ranks, nodes)
+			}
+		}
+	}
+}

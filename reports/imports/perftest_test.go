@@ -21,6 +21,7 @@ func TestPerftest(t *testing.T) {
 		says          string
 	}{
 		{"one direction", perfHead + perfRow, 1, 1, "host", Complete, 48.81, "390.48 Gb/s"},
+		{"a low rate", perfHead + " 65536 5000 0.03 0.03 0.000057\n", 1, 1, "host", Complete, 0, "0.030 Gb/s = 0.0037 GB/s"},
 		{"both directions", "RDMA_Write Bidirectional BW Test\n" + body + perfRow, 1, 1, "host", Complete, 24.405,
 			"195.24 Gb/s = 24.41 GB/s per direction"},
 		{"both ends", "RDMA_Write BW Test\n" + perfEnds + body + perfRow + "RDMA_Write BW Test\n" + swapped + body + perfRow,
@@ -64,7 +65,7 @@ func TestPerftestLoop(t *testing.T) {
 	}
 	good := run("mlx5_0", "65536 5000 390.1 390.1 0.744") + run("mlx5_1", "65536 5000 390.1 390.1 0.744")
 	for row, want := range map[string]string{
-		"65536 5000 98.2 98.2 0.187": "mlx5_2: 98.2 Gb/s, 25 % of the other NICs", "65536 5000 380.0 380.0 0.725": "",
+		"65536 5000 98.2 98.2 0.187": "mlx5_2: 98.20 Gb/s, 25 % of the other NICs", "65536 5000 380.0 380.0 0.725": "",
 		"1024 5000 40.0 40.0 4.88": "",
 	} {
 		text, _ := importText(t, good+run("mlx5_2", row))
@@ -101,5 +102,26 @@ func TestDiagnosticsOfRAS(t *testing.T) {
 		if text, _ := importText(t, "n1:7 NCCL DIAG "+line+"\n"); len(text.Findings) != 1 || text.Findings[0].Verdict != want {
 			t.Errorf("%s: %+v, want %s", line, text.Findings, want)
 		}
+	}
+}
+
+func TestPerftestValidation(t *testing.T) {
+	const failed, passed = "VALIDATION: FAILED (SERVER) - 3 error(s), first at QP 0\n", "VALIDATION: PASSED - 9 chunks, 90 bytes\n"
+	for log, wrong := range map[string]int64{
+		perfHead + perfRow + passed:          0,
+		perfHead + perfRow + failed:          3,
+		perfHead + perfRow + failed + passed: 3,
+		perfHead + failed + perfRow:          3,
+		failed + perfHead + perfRow:          3,
+		perfHead + failed:                    3,
+	} {
+		if text, all := importText(t, log); text.Bad() != (wrong > 0) || all[0].Wrong == nil || *all[0].Wrong != wrong {
+			t.Errorf("want %d errors, got %+v for\n%s", wrong, all[0], log)
+		}
+	}
+	client := strings.Replace(perfHead, "Test\n", "Test\n"+perfEnds, 1) + perfRow
+	server := strings.NewReplacer("local", "remote", "remote", "local").Replace(client) + failed
+	if text, _ := importText(t, client+server); len(text.Runs) != 1 || !text.Runs[0].Failed {
+		t.Errorf("the server's wrong data is lost: %+v", text.Runs)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textio"
 )
 
@@ -53,6 +54,18 @@ func FindAcceptance(arg string) (label, dir string, ok bool) {
 		label = defaultLabel(dir)
 	}
 	return label, dir, HasReport(dir)
+}
+
+// NetworkFiles returns the results of the network of each rack acceptance that the arguments name. ReadVariant leaves them out.
+func NetworkFiles(args []string) (paths []string) {
+	for _, arg := range args {
+		_, dir, ok := FindAcceptance(arg)
+		path := filepath.Join(dir, store.NetworkFile)
+		if _, err := os.Stat(path); ok && err == nil {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }
 
 // ErrNoAcceptance means that a report is unreadable, or is that of another command, such as busbw check.

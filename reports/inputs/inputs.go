@@ -95,6 +95,7 @@ func readResultsDir(dir string, skip []fs.FileInfo) (all []record.Result, warnin
 		if err != nil {
 			return nil, warnings, err
 		}
+		markCrash(results, storedFailure(results))
 		all = append(all, record.WithoutRetried(record.WithoutIncidents(results))...)
 		warnings = append(warnings, more...)
 	}
@@ -116,13 +117,20 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 	}
 	var budget store.MemoryBudget
 	var ends imports.Ends
+	var failed []record.Result // the launches without a usable test
 	for _, path := range slices.Concat(files.Results, files.Others) {
 		l, err := imports.Load(path)
 		if err != nil {
 			warnings = append(warnings, "left out: "+err.Error())
 			continue
 		}
-		if slices.ContainsFunc(l.Results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" }) {
+		failure := l.Ends.Failure(l.Results)
+		lacksRanks := slices.ContainsFunc(l.Results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" })
+		if failure != "" && (len(l.Results) == 0 || lacksRanks) {
+			failed = append(failed, failedLaunch(path, failure))
+		}
+		markCrash(l.Results, failure)
+		if lacksRanks {
 			warnings = append(warnings, path+" is left out: without its number of ranks it cannot be matched with other logs")
 			continue
 		}
@@ -135,7 +143,7 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 		warnings = append(warnings, l.Warnings...)
 		ends.Join(l.Ends)
 	}
-	if len(all) == 0 {
+	if len(all)+len(failed) == 0 {
 		return nil, warnings, dumpsErr
 	}
 	ends.MarkFailed(all) // a log that failed may lack whole tests
@@ -145,5 +153,5 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 			all[i].Hosts = nil
 		}
 	}
-	return all, warnings, nil
+	return append(all, failed...), warnings, nil
 }

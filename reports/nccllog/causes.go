@@ -35,10 +35,23 @@ const (
 		"systemd unit (LimitMEMLOCK=infinity), limits.conf and a new login, container (--ulimit memlock=-1 --cap-add=IPC_LOCK)"
 )
 
+// The errors of CUDA that name the hardware (214, 220 and 226), by their texts and names. No process survives them.
+const (
+	eccError    = `uncorrectable ECC error encountered|CUDA_ERROR_ECC_UNCORRECTABLE|cudaErrorECCUncorrectable`
+	nvlinkError = `uncorrectable NVLink error detected|CUDA_ERROR_NVLINK_UNCORRECTABLE|cudaErrorNvlinkUncorrectable` +
+		`|over nvlink or a hardware error`
+)
+
 // causes lists the messages that one line explains. The first row that matches counts.
 // Every pattern must contain one of the words of mayHaveCause, and none of NCCL's function names, which change.
 // List each wording of NCCL in worker/nccl/realtest/wording_test.go, which looks for it in the real library.
 var causes = []*Cause{
+	cause(findingid.GPUMemory, record.Fail, lazyregexp.New(eccError),
+		"a GPU's memory had an uncorrectable ECC error",
+		"find the GPU with busbw check on that rank's node, and reset it; replace it if the error recurs"),
+	cause(findingid.TestFailure, record.Fail, lazyregexp.New(nvlinkError), // its id blames no node: the peers in a rack report it too
+		"an access over NVLink failed, on this GPU or on a peer",
+		"run busbw check on all nodes of the job; the earliest Xid in their kernel logs names the GPU"),
 	cause(findingid.SubnetManager, record.Fail, lazyregexp.New(`sminfo: iberror: failed`),
 		"no subnet manager answers",
 		"start one (opensm or the switch's own), or find out why this port cannot reach it"),
@@ -226,7 +239,7 @@ var mayHaveCause = lazyregexp.AnyWord(
 	"governor", "could not read", "ibpanic", "ib devices", "hcas found", "nvidia-smi has", "nvml", "no devices were",
 	"inforom", "connect ", "wrong type", "nvls", "nvlink sharp", "open device", "health system", "async ", "remote peer",
 	"net/ofi", "allocate mr", "failed to create", "failed to register", "remote=", "device ordinal", "cuda-capable", "number of gpus",
-	"rail/plane", "same gpu", "socket type", "multicast.cc",
+	"rail/plane", "same gpu", "socket type", "multicast.cc", "uncorrectable", "hardware error",
 )
 
 // allocatingVerb matches the calls of libibverbs that lock memory.

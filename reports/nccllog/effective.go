@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -44,13 +45,7 @@ func Effective(r io.Reader) map[string]string {
 }
 
 // Transports returns the number of channels of each transport, such as "NET/IB/0/GDRDMA × 4, P2P/CUMEM × 32".
-func (l *Log) Transports() string {
-	var transports []string
-	for _, name := range slices.Sorted(maps.Keys(l.channels)) {
-		transports = append(transports, fmt.Sprintf("%s × %d", name, l.channels[name]))
-	}
-	return strings.Join(transports, ", ")
-}
+func (l *Log) Transports() string { return ncclpath.FormatChannels(l.channels) }
 
 // maxWarning is the size in bytes of the buffer in which NCCL formats a line (src/debug.cc).
 const maxWarning = 1024

@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 )
 
@@ -25,7 +26,7 @@ func (q Quote) Evidence(file string) record.Evidence {
 // file names the log in the evidence. singleNode means that every job in the log is known to have run on one node.
 // reported are the caller's own findings, whose causes are not repeated.
 func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding) (findings []record.Finding) {
-	singleNode = singleNode || l.nodes == 1 && l.channelsVia("NET") == 0
+	singleNode = singleNode || l.nodes == 1 && l.channelsVia(ncclpath.Net) == 0
 	add := func(f record.Finding, what string, line int) {
 		f.Evidence = []record.Evidence{Quote{what, line}.Evidence(file)}
 		findings = append(findings, f)
@@ -39,7 +40,7 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 			}, s.name, value.Line)
 		}
 	}
-	if l.network.Text == "Socket" && (l.channelsVia("NET") > 0 || !singleNode) {
+	if l.network.Text == "Socket" && (l.channelsVia(ncclpath.Net) > 0 || !singleNode) {
 		add(record.Finding{
 			ID: findingid.NCCLNetwork, Verdict: record.Warn, Subject: "network", Got: "Socket", Want: "IB, if the nodes have RDMA NICs",
 			Remedy: "traffic between nodes goes over TCP; find out why NCCL found no NIC (NCCL_IB_DISABLE, NCCL_IB_HCA, " +
@@ -50,7 +51,7 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 		findings = append(findings, f)
 	}
 	p2pDisabled := l.settings["NCCL_P2P_DISABLE"].Text != "" || l.settings["NCCL_P2P_LEVEL"].Text == "LOC"
-	if shm := l.channelsVia("SHM"); shm > 0 && p2pDisabled {
+	if shm := l.channelsVia(ncclpath.SHM); shm > 0 && p2pDisabled {
 		add(record.Finding{
 			ID: findingid.NCCLPath, Verdict: record.Warn, Subject: "path between GPUs of a node",
 			Got: fmt.Sprintf("SHM on %d channels", shm), Want: "P2P", Remedy: "a consequence of the setting that disables P2P",

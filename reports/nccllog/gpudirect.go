@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record/ncclpath"
 )
 
 // GPUDirect is what NCCL's lines show about GPUDirect RDMA. The zero value is ready to use.
@@ -49,7 +50,7 @@ func ParseGPUDirect(lines []string) (g GPUDirect) {
 	for i, line := range lines {
 		host := Host(line)
 		if at := strings.Index(line, "via NET/"); at >= 0 {
-			g.addChannel(host, []byte(line[at+len("via "):]), i+1)
+			g.addChannel(host, ncclpath.ParseChannel(line[at+len("via "):]), i+1)
 		}
 		g.parseDecision(host, []byte(line))
 		g.DMABuf = g.DMABuf || dmabufAvailable.MatchString(line)
@@ -58,15 +59,14 @@ func ParseGPUDirect(lines []string) (g GPUDirect) {
 	return g
 }
 
-// addChannel records the transport of a channel, such as "NET/IB/0/GDRDMA".
-func (g *GPUDirect) addChannel(host string, via []byte, number int) {
+// addChannel records whether a channel uses it.
+func (g *GPUDirect) addChannel(host string, c ncclpath.Channel, number int) {
 	const maxHosts = 1 << 16
-	if !bytes.HasPrefix(via, []byte("NET/")) {
+	if c.Transport != ncclpath.Net {
 		return
 	}
-	direct := bytes.Contains(via, []byte("/GDRDMA"))
-	g.Used = g.Used || direct
-	if device, ok := bytes.CutPrefix(via, []byte("NET/IB/")); ok && !g.Staged && !bytes.Contains(device, []byte("/")) {
+	g.Used = g.Used || c.GPUDirect
+	if c.Network.IsVerbs() && c.IsStaged() && !c.Shared && !g.Staged {
 		g.Staged, g.stagedLine = true, number
 	}
 	if g.allDirect == nil {
@@ -74,7 +74,7 @@ func (g *GPUDirect) addChannel(host string, via []byte, number int) {
 	}
 	earlier, known := g.allDirect[host]
 	if known || len(g.allDirect) < maxHosts {
-		g.allDirect[host] = direct && (earlier || !known)
+		g.allDirect[host] = c.GPUDirect && (earlier || !known)
 	}
 }
 

@@ -48,3 +48,8 @@ func (e *Exit) Parse(line []byte) bool {
 	}
 	return false
 }
+
+var eccPattern = lazyregexp.New(eccError)
+
+// IsOfMemory reports whether the error is one of the GPU's memory, and so says nothing about how the test was launched.
+func (f CUDAFailure) IsOfMemory() bool { return eccPattern.MatchString(f.Error) }

@@ -17,6 +17,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/lineprefix"
+	"busbw/reports/record/ncclpath"
 )
 
 // Limits on what a Log keeps, whatever the length of its input.
@@ -35,9 +36,9 @@ type Log struct {
 	LastHost   string            // host that wrote the last line
 	Env        map[string]string // variables that NCCL read since EndJob
 
-	settings map[string]Quote // variables in the whole log
-	network  Quote            // "IB", "Socket" or the name of a plugin
-	channels map[string]int   // number of channels by transport, such as "NET/IB/0/GDRDMA"
+	settings map[string]Quote         // variables in the whole log
+	network  Quote                    // "IB", "Socket" or the name of a plugin
+	channels map[ncclpath.Channel]int // how many there are of each
 	gdr      GPUDirect
 	noNVLS   bool
 
@@ -88,7 +89,7 @@ type warning struct {
 // New returns an empty Log.
 func New() *Log {
 	return &Log{
-		Env: map[string]string{}, settings: map[string]Quote{}, channels: map[string]int{},
+		Env: map[string]string{}, settings: map[string]Quote{}, channels: map[ncclpath.Channel]int{},
 		ending:   ending{open: map[string]trouble{}, causes: map[string]knownError{}},
 		progress: progress{processes: map[string]*lifetime{}},
 	}
@@ -248,8 +249,7 @@ func (l *Log) parseInfo(message []byte, number int) bool {
 			l.noGDRLine = number
 		}
 	case bytes.HasPrefix(message, []byte("comm ")) && bytes.Contains(message, []byte(" nNodes ")):
-		_, nodes, _ := ParseCommunicator(string(message))
-		l.nodes = max(l.nodes, nodes)
+		l.noteCommunicator(string(message))
 	case bytes.Contains(message, []byte(" nvls channels")):
 		// A training job also has communicators that are too small for NVLS.
 		l.noNVLS = (l.noNVLS || l.nvlsLine == 0) && bytes.Contains(message, []byte(" 0 nvls"))
@@ -274,12 +274,10 @@ func (l *Log) parseChannel(message []byte, number int) {
 	if i < 0 {
 		return
 	}
-	via := message[i+len(" via "):]
-	l.gdr.addChannel(l.LastHost, via, number)
-	transport, _, _ := bytes.Cut(via, []byte(" "))
-	transport, _, _ = bytes.Cut(transport, []byte("("))
-	if n, ok := l.channels[string(transport)]; ok || len(l.channels) < maxKept {
-		l.channels[string(transport)] = n + 1
+	c := ncclpath.ParseChannel(quote(message[i+len(" via "):], number).Text)
+	l.gdr.addChannel(l.LastHost, c, number)
+	if n, ok := l.channels[c]; ok || len(l.channels) < maxKept {
+		l.channels[c] = n + 1
 	}
 	l.channelsLine = cmp.Or(l.channelsLine, number)
 }
@@ -312,30 +310,34 @@ func (l *Log) FirstCause() (d Diagnosis, line Quote, ok bool) {
 	return *l.cause, l.causeQuote, true
 }
 
-// channelsVia returns the number of channels that use a transport: "NET", "SHM" or "P2P".
-func (l *Log) channelsVia(transport string) (count int) {
-	for name, n := range l.channels {
-		if name == transport || strings.HasPrefix(name, transport+"/") {
+// channelsVia returns the number of channels that use a transport.
+func (l *Log) channelsVia(transport ncclpath.Transport) (count int) {
+	for c, n := range l.channels {
+		if c.Transport == transport {
 			count += n
 		}
 	}
 	return count
 }
 
+// hasVerbsChannels reports whether a channel uses RDMA ports through libibverbs.
+func (l *Log) hasVerbsChannels() bool {
+	for c := range l.channels {
+		if c.Network.IsVerbs() {
+			return true
+		}
+	}
+	return false
+}
+
 // Link returns the transports between nodes in the form of a record's link, such as "net/ib/gdrdma", or "" if unknown.
 // NCCL chooses a network on a single node too, so there only its channels count.
 func (l *Log) Link(singleNode bool) string {
 	var links []string
-	for transport := range l.channels {
-		if !strings.HasPrefix(transport, "NET/") {
-			continue
+	for c := range l.channels {
+		if c.Transport == ncclpath.Net {
+			links = append(links, c.Link())
 		}
-		parts := strings.Split(transport, "/")
-		link := "net/" + strings.ToLower(parts[1])
-		if parts[len(parts)-1] == "GDRDMA" {
-			link += "/gdrdma"
-		}
-		links = append(links, link)
 	}
 	if len(links) == 0 && l.network.Text != "" && !singleNode {
 		return "net/" + strings.ToLower(l.network.Text)

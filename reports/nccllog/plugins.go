@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"busbw/reports/findingid"
@@ -20,10 +21,28 @@ type job struct {
 	provider        string // of libfabric
 	libfabricErrors []string
 	ranNVLS         bool
+	largest         communicator
 
 	cause       *Cause // the first fatal one
 	badAddress  hint   // the first
 	initialized bool
+}
+
+// A communicator is what NCCL logs of one, whichever algorithms it uses later (src/init.cc).
+type communicator struct {
+	ranks, nodes int
+	mnnvl        string // "0" or "1"
+}
+
+var mnnvlPattern = lazyregexp.New(` localRank \d+ MNNVL ([01])`)
+
+// noteCommunicator reads "comm 0x1 rank 0 nRanks 144 nNodes 2 localRanks 72 localRank 0 MNNVL 1".
+func (l *Log) noteCommunicator(message string) {
+	ranks, nodes, _ := ParseCommunicator(message)
+	l.nodes = max(l.nodes, nodes)
+	if m := mnnvlPattern.FindStringSubmatch(message); m != nil && ranks >= l.job.largest.ranks {
+		l.job.largest = communicator{ranks: ranks, nodes: nodes, mnnvl: m[1]}
+	}
 }
 
 // EndJob forgets what belongs to one job of a log that has several. Findings still cover the whole log.
@@ -43,12 +62,15 @@ func (l *Log) noteAlgorithm(message []byte) {
 	}
 }
 
-// Surroundings returns entries for a record's Effective map: the current job's tuner, its CPU affinity, and
+// Surroundings returns entries for a record's Effective map: the current job's tuner, its CPU affinity, its largest communicator, and
 // libfabric's provider and errors, as far as the log shows them.
 func (l *Log) Surroundings() map[string]string {
 	all := map[string]string{
 		record.NCCLTuner: l.job.tuner, record.NCCLAffinity: l.job.affinity.String(), record.LibfabricProvider: l.job.provider,
 		record.LibfabricErrors: strings.Join(slices.Sorted(slices.Values(l.job.libfabricErrors)), "; "),
+	}
+	if c := l.job.largest; c.nodes > 0 {
+		all[record.NCCLNodes], all[record.NCCLMNNVL] = strconv.Itoa(c.nodes), c.mnnvl
 	}
 	if worst := l.job.affinity.worst; worst.gpus > 0 {
 		all[record.NCCLSharedCPUs] = worst.String()

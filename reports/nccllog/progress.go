@@ -3,7 +3,8 @@ package nccllog
 import (
 	"bytes"
 	"sort"
-	"strings"
+
+	"busbw/reports/lazyregexp"
 )
 
 // This file records how far a job got, and so which of its lines it survived.
@@ -124,18 +125,49 @@ func (l *Log) Finished() bool { return l.finished }
 // Cancelled reports whether Slurm stopped the job.
 func (l *Log) Cancelled() bool { return l.ending.cancelled }
 
-// ShowsProgress reports whether NCCL writes a line only after it has initialized a communicator or connected its channels.
-// "Channel 00/0 : … via NET/IB/0" is not such a line: NCCL logs it before it connects, and many jobs hang there.
-func ShowsProgress(line string) bool {
-	_, level, message := split([]byte(line))
+// A Step is what a line shows about how far a rank got.
+type Step int
+
+// Since 2.22, NCCL connects the channels of an algorithm when that is first used, after "Init COMPLETE".
+const (
+	NoStep          Step = iota
+	Connecting           // it announced a channel of a collective; "Connected …" follows unless it hangs
+	MaybeConnecting      // the channel may be one of send and receive, after which NCCL logs nothing
+	Initialized          // it initialized a communicator
+	Running              // it connected its channels or began a collective
+	ShutDown             // it destroyed a communicator; an abort does not count, because that also ends a job that hangs
+)
+
+// connected matches the messages that follow the channels of each algorithm.
+const connected = `Connected all |Connected NVLS|Connected binomial|Connected Coll|Connected coll`
+
+// runningPattern includes " - COMPLETE", with which NCCL 2.3 ends its initialization.
+var runningPattern = lazyregexp.New(` - COMPLETE|: opCount | Bytes -> Algo |` + connected)
+
+// ParseStep returns the step on a line, and the GPU in its prefix, which tells the ranks of one process apart.
+func ParseStep(line string) (step Step, gpu string) {
+	head, level, message := split([]byte(line))
 	if level != levelInfo {
-		return false
+		return NoStep, ""
 	}
-	const oldInitComplete = " - COMPLETE" // NCCL 2.3
-	for _, words := range [...]string{initComplete, oldInitComplete, "Connected all ", "Destroy COMPLETE", ": opCount ", " Bytes -> Algo "} {
-		if strings.Contains(string(message), words) {
-			return true
+	gpu = string(bytes.TrimSuffix(head[bytes.LastIndexByte(head, '[')+1:], []byte("]")))
+	switch channel, isChannel := bytes.CutPrefix(message, []byte("Channel ")); {
+	case bytes.Contains(message, []byte("Destroy COMPLETE")):
+		return ShutDown, gpu
+	case bytes.Contains(message, []byte(initComplete)):
+		return Initialized, gpu
+	case runningPattern.MatchString(string(message)):
+		return Running, gpu
+	case bytes.HasPrefix(message, []byte("CollNet ")) && bytes.Contains(message, []byte(" via COLLNET/")):
+		return Connecting, gpu
+	case isChannel && bytes.Contains(channel, []byte(" via ")):
+		// Collectives use connection 0 of a channel, as in "00/0". SHM and older releases do not log that index.
+		switch index := bytes.TrimLeft(channel, "0123456789"); {
+		case bytes.HasPrefix(index, []byte("/0 ")):
+			return Connecting, gpu
+		case bytes.HasPrefix(index, []byte(" ")):
+			return MaybeConnecting, gpu
 		}
 	}
-	return false
+	return NoStep, ""
 }

@@ -115,8 +115,8 @@ func (l *Log) excuse(c *Cause, singleNode bool) string {
 			return notNeeded
 		}
 	}
-	ranAnyway := RefutedByResults(c.ID) || c.ID == findingid.Memlock && l.channelsVia("NET/IB") > 0 && network != "Socket" ||
-		c.ID == findingid.GPUDirect && l.gdr.AllDirect()
+	hasRegistered := l.hasVerbsChannels() && network != "Socket"
+	ranAnyway := RefutedByResults(c.ID) || c.ID == findingid.Memlock && hasRegistered || c.ID == findingid.GPUDirect && l.gdr.AllDirect()
 	if l.finished && ranAnyway {
 		return RanAnyway
 	}

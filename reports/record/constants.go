@@ -121,6 +121,7 @@ const (
 	NCCLTransports = "nccl channels" // for example "P2P/CUMEM, NET/IB/0/GDRDMA"
 	DeviceName     = "device"        // in DeviceScope
 	DeviceKind     = "kind"          // equal for devices that should perform alike
+	DeviceSlotGbps = "slot gbps"     // data that the PCIe links of the test are built to carry, Gb/s
 
 	NCCLRanNVLS     = "nccl nvls" // in an imported result: "ran" if its log shows NVLS at any size
 	NCCLVersion     = "nccl version"
@@ -141,8 +142,4 @@ const (
 	ImportedSource = "imported: "   // begins Result.Source if another tool measured the result
 	WrongDataNote  = "wrong data, " // begins the note that locates the first wrong element
 
-	TCPFallbackNote = "between nodes over TCP, not RDMA: "                          // although a node has RDMA devices
-	NoGPUDirectNote = "pairs use host memory, because no port can use GPU memory; " // although the nodes have GPUs
-	FarPortsNote    = "pairs use host memory, because jobs cannot use GPUDirect "   // as the nodes are built
-	FewerPortsNote  = "each rank uses "                                             // fewer RDMA ports than its GPU has
 )

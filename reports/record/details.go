@@ -1,6 +1,9 @@
 package record
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Details are the parts of an acceptance report that a vendor needs. Files of older releases have none.
 type Details struct {
@@ -87,12 +90,30 @@ type Measured struct {
 	Heading string // short; equal for findings about the same result, which share a column of the node table
 	Network bool   // it was measured between nodes
 
+	Collective CollectiveTest // zero unless it is a collective between nodes
+
 	// Of a collective in GPU memory; zero otherwise.
 	Op    string
 	Bytes int64
 	Ranks int
 	// MinBytes is set if Value is the mean of the sizes that double from it to Bytes.
 	MinBytes int64
+}
+
+// AddCondition adds a keyword that tells a collective from others of the same size and nodes.
+func (m *Measured) AddCondition(keyword string) {
+	m.Heading += ", " + keyword
+	if c := &m.Collective; c.Nodes > 0 {
+		c.Conditions = strings.TrimPrefix(c.Conditions+", "+keyword, ", ")
+	}
+}
+
+// CollectiveTest identifies a collective between nodes, so that it can be found in another acceptance.
+type CollectiveTest struct {
+	Op         string `json:"op"`
+	Size       string `json:"size"` // nominal, as in a profile: "8 GiB"
+	Nodes      int    `json:"nodes"`
+	Conditions string `json:"conditions,omitempty"` // keywords, such as "host memory, native"
 }
 
 // NodeTable holds the worst result of each node in each test.
@@ -109,6 +130,8 @@ type NodeTest struct {
 	Expected string `json:"expected,omitempty"` // the limit and its source
 	Heading  string `json:"heading,omitempty"`  // a short name; absent in files of earlier releases
 	Network  bool   `json:"network,omitempty"`  // it is measured between nodes
+
+	Collective CollectiveTest `json:"collective,omitzero"` // absent unless it is a collective between nodes
 }
 
 // NodeRow is a row of a NodeTable.

@@ -37,7 +37,7 @@ type Finding struct {
 
 	// Findings of earlier releases have none of these.
 	Device Device `json:"device,omitzero"` // the part that it is about; zero for the whole node
-	State  string `json:"state,omitempty"` // of a port, such as PortDown; Registering; for rdma-pkey, the partition in use
+	State  string `json:"state,omitempty"` // of a port, such as PortDown; Registering; ByDesign; for rdma-pkey, the partition in use
 	// Related are the devices behind a bridge that has a problem, or the GPU at the other end of a device test that has one.
 	Related []Device `json:"related,omitempty"`
 	// Explained means that an acceptance lists it among its failures, as a cause or as a symptom.
@@ -70,6 +70,9 @@ const (
 
 // Registering is the State of a failure that may end when a GPU has registered with its NVLink fabric.
 const Registering = "registering"
+
+// ByDesign is the State of a warning about a limit with which the machine was built or installed. Nothing is broken.
+const ByDesign = "by-design"
 
 // ShortWant returns the expected value, without its source if that is known.
 func (f Finding) ShortWant() string { return cmp.Or(f.BareWant, f.Want) }

@@ -13,4 +13,6 @@ type Network struct {
 	MaxGbps  float64 `json:"max_gbps,omitempty"`  // of an adapter's chip
 	PathGbps float64 `json:"path_gbps,omitempty"` // data that PCIe carries between an adapter and its GPU
 	HostGbps float64 `json:"host_gbps,omitempty"` // the same for host memory
+
+	TrainedDown bool `json:"trained_down,omitempty"` // the links of PathGbps are built for more
 }

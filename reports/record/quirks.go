@@ -1,6 +1,12 @@
 package record
 
-import "strings"
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/reports/lazyregexp"
+)
 
 // LogFailureNote begins the note of a record whose imported log failed.
 const LogFailureNote = "the imported log FAILED: "
@@ -16,4 +22,53 @@ func (r *Result) LogFailure() string {
 		}
 	}
 	return r.Stated.Failure
+}
+
+// UpgradeGaps supplies the Gaps of a record of release 0.8 or earlier, which has them only as notes. The prefixes are the
+// wording of those releases, and must not follow today's.
+func (r *Result) UpgradeGaps() {
+	if r.Gaps != nil {
+		return
+	}
+	for _, old := range [...]struct {
+		gap    Gap
+		prefix string
+		whole  bool // the prefix is a part of the text
+	}{
+		{GapRDMA, "between nodes over TCP, not RDMA: ", false},
+		{GapGPUDirect, "pairs use host memory, because no port can use GPU memory; ", false},
+		{GapFarPorts, "pairs use host memory, because jobs cannot use GPUDirect ", true},
+		{GapPorts, "each rank uses ", true},
+		{GapScopes, "skipped scope ", false},
+	} {
+		i := slices.IndexFunc(r.Notes, func(note string) bool { return strings.HasPrefix(note, old.prefix) })
+		if i < 0 {
+			continue
+		}
+		text := r.Notes[i]
+		if !old.whole {
+			text = text[len(old.prefix):]
+		}
+		r.Gaps = r.Gaps.With(Gaps{old.gap: text})
+	}
+}
+
+var oldCollectiveHeading = lazyregexp.New(`^(\S+) ([^,]+), (\d{1,7}) nodes(?:, (.+))?$`)
+
+// UpgradeTests supplies the Collective of each test in a report of release 0.8 or earlier, which has it only as a heading.
+func (d *Details) UpgradeTests() {
+	upgrade := func(t *NodeTest) {
+		if m := oldCollectiveHeading.FindStringSubmatch(t.Heading); m != nil && t.Collective.Nodes == 0 {
+			nodes, _ := strconv.Atoi(m[3])
+			t.Collective = CollectiveTest{Op: m[1], Size: m[2], Nodes: nodes, Conditions: m[4]}
+		}
+	}
+	for i := range d.Collectives {
+		upgrade(&d.Collectives[i].NodeTest)
+	}
+	if d.NodeTable != nil {
+		for i := range d.NodeTable.Tests {
+			upgrade(&d.NodeTable.Tests[i])
+		}
+	}
 }

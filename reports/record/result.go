@@ -48,10 +48,14 @@ type Result struct {
 
 	Split *Split `json:"split,omitempty"` // GlobalScope: how the ranks were cut into groups; absent: one group
 
+	PairPorts *PairPorts `json:"pair_ports,omitempty"` // PairScope; absent before 0.9, and if only NCCL knows the ports
+
 	Layout string `json:"layout,omitempty"` // NCCL engine: Processes or Threads; see RankLayout
 
 	Schedules int     `json:"schedule_version,omitempty"` // native engine: ScheduleVersion; absent in earlier releases
 	NICs      *NICUse `json:"nics,omitempty"`             // absent unless a group spans nodes and has several NICs on one
+	// TreeOfNodes is set if a single double tree connected nodes with several ranks; see schedule.Shape.
+	TreeOfNodes bool `json:"tree_of_nodes,omitempty"`
 
 	// Options of nccl-tests that change what is measured. Variant describes them.
 	GraphLaunches int    `json:"graph_launches,omitempty"` // -G: replays of a CUDA graph of the iterations
@@ -96,6 +100,7 @@ type Result struct {
 	Config     map[string]string `json:"config,omitempty"`    // settings in effect, by NCCL's or busbw's name
 	Effective  map[string]string `json:"effective,omitempty"` // their effects, as the ranks report them; see docs/reference/formats.md
 	Defaults   NodeSettings      `json:"defaults,omitempty"`  // the variables that nodes set, not the job
+	Gaps       Gaps              `json:"gaps,omitempty"`      // what the result does not cover
 	Notes      []string          `json:"notes,omitempty"`
 	Hosts      []string          `json:"hosts,omitempty"`        // by node
 	RankNodes  []int             `json:"rank_nodes,omitempty"`   // training job: the index in Hosts of each rank's node
@@ -108,6 +113,19 @@ type Result struct {
 	Incident   *Incident         `json:"incident,omitempty"`     // present if the record is not a measurement
 	Source     string            `json:"source"`                 // "busbw VERSION"
 	Error      string            `json:"error,omitempty"`        // why this size has no result
+
+	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang or ErrorRefused; absent for other errors
+	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
+}
+
+// PairPorts describes the ports or interfaces of the nodes in a pair test.
+type PairPorts struct {
+	Count  int      `json:"count"`            // on the median node
+	Shared bool     `json:"shared,omitempty"` // some ranks have the same port, and only one of them used it at a time
+	Fewer  []string `json:"fewer,omitempty"`  // the hosts whose ranks share fewer ports than Count
+
+	// Lacking are those of Fewer that have the ranks and the GPU model of most nodes, and so should have their ports too.
+	Lacking []string `json:"lacking,omitempty"`
 }
 
 // PairLimits are the limits that busbw pairs was given.
@@ -126,8 +144,8 @@ type Straggler struct {
 }
 
 // ScheduleVersion is the version of the native engine's schedules. Since 1, rings and trees have a channel for each NIC,
-// and GPUs have their own piece sizes.
-const ScheduleVersion = 1
+// and GPUs have their own piece sizes. Since 2, a tree also connects nodes, not ranks, if they use one NIC.
+const ScheduleVersion = 2
 
 // NICUse is how many of a node's NICs a schedule uses. A rank's bundle of ports counts as one.
 type NICUse struct {
@@ -236,7 +254,7 @@ type Stated struct {
 	Failure string `json:"failure,omitempty"`
 	// Cut is true if the test printed no summary: it failed, was stopped, or its log is truncated.
 	Cut bool `json:"cut,omitempty"`
-	// Crash is the error that cut the test. A scheduler's time limit or cancellation is none.
+	// Crash is the error of the test's launch, also if it came after the table. A scheduler's time limit or cancellation is none.
 	Crash string `json:"crash,omitempty"`
 	// The sizes that the test planned, as -b, -e, -i and -f of nccl-tests. They are present only if it is cut or lacks some.
 	MinBytes   int64 `json:"min_bytes,omitempty"`

@@ -79,6 +79,8 @@ type NIC struct {
 	// PathGbps is the raw rate of the slowest PCIe link on the way to its nearest GPU, or else to the CPU. The functions
 	// of a card share it.
 	PathGbps float64 `json:"pcie_path_gbps,omitempty"`
+	// TrainedDown means that the links on that way are built for more.
+	TrainedDown bool `json:"pcie_trained_down,omitempty"`
 }
 
 // NICRole is what a NIC is used for.

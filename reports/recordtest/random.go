@@ -100,8 +100,8 @@ func fillRandom(r *rand.Rand, v reflect.Value) {
 	case reflect.Map:
 		if !absent {
 			v.Set(reflect.MakeMap(v.Type()))
-			v.SetMapIndex(reflect.ValueOf("NCCL_BUFFSIZE"), reflect.ValueOf("4194304"))
-			v.SetMapIndex(reflect.ValueOf("NCCL_ALGO"), reflect.ValueOf(""))
+			v.SetMapIndex(reflect.ValueOf("NCCL_BUFFSIZE").Convert(v.Type().Key()), reflect.ValueOf("4194304"))
+			v.SetMapIndex(reflect.ValueOf("NCCL_ALGO").Convert(v.Type().Key()), reflect.ValueOf(""))
 		}
 	case reflect.String:
 		v.SetString([]string{"", "ring", "a \"b\"\n\t\\", "größer ≥ 1", "<&>"}[r.IntN(5)])

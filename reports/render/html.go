@@ -53,7 +53,7 @@ func (page *page) write(b *bytes.Buffer) error {
 	if err != nil {
 		return fmt.Errorf("embedded page files: %w", err)
 	}
-	t, err := template.New("page.tmpl").Funcs(template.FuncMap{"prose": prose}).ParseFS(pageFiles, "page/page.tmpl")
+	t, err := template.New("page.tmpl").Funcs(template.FuncMap{"prose": prose, "lines": summaryLines}).ParseFS(pageFiles, "page/page.tmpl")
 	if err != nil {
 		return err
 	}

@@ -7,10 +7,12 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"busbw/reports/compare"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/textfmt"
@@ -106,43 +108,50 @@ func TestEveryConclusionHasBothFiguresAndTheLargestLoss(t *testing.T) {
 					lacks("largest loss") != (len(want) == 2) {
 					t.Errorf("seed %d, %s, %s: expected %q in %s", seed, command, medium, want, text)
 				}
+				if advisesFile := swept.Advice != nil && swept.Advice.Setting == 0; command == "compare" || !advisesFile {
+					expectRanges(t, text, base, variant)
+				}
 				if command == "compare" {
-					expectFasterSides(t, text, name, variant[4]/base[4], variant[0]/base[0])
+					expectFasterSides(t, text, name, base, variant)
+				} else if advice := conclusion.SpeedLines(o.Conclusion.Advice)[0]; !strings.HasPrefix(strings.TrimPrefix(text, "advice "), advice) {
+					t.Errorf("seed %d, %s: the sweep does not begin with its advice: %s", seed, medium, text)
 				}
 			}
 		}
 	}
 }
 
-// expectFasterSides checks that a comparison begins with its figures, and names the faster side at each end. large and small
-// are the variant's times, relative to the baseline's.
-func expectFasterSides(t *testing.T, text, variant string, large, small float64) {
+// speedsByRange returns the variant's median speed in each range, relative to the baseline's.
+func speedsByRange(base, variant seededCurve) map[string]float64 {
+	at := func(i int) float64 { return base[i] / variant[i] }
+	return map[string]float64{"small": math.Sqrt(at(0) * at(1)), "medium": at(2), "large": math.Sqrt(at(3) * at(4))}
+}
+
+// expectRanges checks the median change and the verdict of each range.
+func expectRanges(t *testing.T, text string, base, variant seededCurve) {
 	t.Helper()
-	if !strings.HasPrefix(strings.TrimPrefix(text, "speed "), variant+" against Ring: bandwidth") {
+	for class, speed := range speedsByRange(base, variant) {
+		got := regexp.MustCompile(class + ` messages (\S+) %(?: \((faster|slower)\))?`).FindStringSubmatch(text)
+		if got == nil {
+			t.Fatalf("no change of %s messages in %s", class, text)
+		}
+		percent, err := strconv.ParseFloat(got[1], 64)
+		if err != nil || math.Abs(percent-100*(speed-1)) > 0.5 || (got[2] == "faster") != (speed > 1.1) || (got[2] == "slower") != (speed < 0.9) {
+			t.Errorf("%s messages have %.3f times the speed: %s", class, speed, text)
+		}
+	}
+}
+
+// expectFasterSides checks that a comparison begins with its figures, and names the faster side in each range.
+func expectFasterSides(t *testing.T, text, name string, base, variant seededCurve) {
+	t.Helper()
+	if !strings.HasPrefix(strings.TrimPrefix(text, "speed "), name+" against Ring: bandwidth") {
 		t.Errorf("it does not begin with the bandwidth: %s", text)
 	}
-	faster := func(ratio float64) string {
-		switch {
-		case math.Abs(ratio-1) < 0.02:
-			return ""
-		case ratio < 1:
-			return variant
+	for class, speed := range speedsByRange(base, variant) {
+		wins := func(side string) bool { return regexp.MustCompile(side + `[a-z, ]* for ` + class).MatchString(text) }
+		if wins(name) != (speed > 1.1) || wins("Ring") != (speed < 0.9) {
+			t.Errorf("%s messages have %.3f times the speed: %s", class, speed, text)
 		}
-		return "Ring"
-	}
-	want := ""
-	switch a, b := faster(large), faster(small); {
-	case a == "" && b == "":
-	case a == "":
-		want = b + " is faster for small messages"
-	case b == "":
-		want = a + " is faster for large messages"
-	case a == b:
-		want = a + " is faster for large messages and for small messages"
-	default:
-		want = a + " is faster for large messages, and " + b + " for small messages"
-	}
-	if got := regexp.MustCompile(`(Ring|Tree|New) is faster.* messages`).FindString(text); got != want {
-		t.Errorf("expected %q in %s", want, text)
 	}
 }

@@ -4,8 +4,17 @@ import (
 	"html/template"
 	"strings"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/terminal"
 )
+
+// summaryLines breaks a row of a conclusion where the screen does.
+func summaryLines(row headerRow) []string {
+	if conclusion.HasParts(row.Label) {
+		return conclusion.SpeedLines(row.Text)
+	}
+	return []string{row.Text}
+}
 
 // prose returns a sentence as HTML, with its commands set as code. A command that ends it can get a line of its own.
 func prose(text string) template.HTML {

@@ -181,7 +181,7 @@ func newPageFinding(m *record.Measurement, remark record.Remark) pageFinding {
 		f.Remedy = "Take more samples with -n, --time or --launches."
 	default:
 		if invalid {
-			f.Class, f.Remedy = "bad", "Measure this size alone. --resume continues with the other sizes."
+			f.Class, f.Remedy = "bad", "Correct what the error names, and measure this size again."
 		}
 	}
 	if invalid && m.IsImported() {

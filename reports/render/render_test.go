@@ -228,7 +228,7 @@ func TestImportsHaveNoInventedValues(t *testing.T) {
 		{"hung", hung, "html", "FAILED to complete 1 of 1", "0 B"},
 		{"hung", hung, "nccl", "FAILED an unknown size", "FAILED 0 B"},
 		{"hung", hung, "json", `"error":"header and no row"`, `"bytes"|"nodes"`},
-		{"unranked", unranked, "table", "0.00     —", "0.00     0 "},
+		{"unranked", unranked, "table", "8.0e-06     —", "8.0e-06     0 "},
 		{"unranked", unranked, "csv", ",8,8,", ",0.008388608,0,"},
 		{"unranked", unranked, "prom", "busbw_algbw_bytes_per_second", "busbw_busbw_bytes_per_second|ranks="},
 		{"untimed", untimed, "detail", "0 failed, 0 with wrong data, 1 without a time", "1 failed"},

@@ -206,6 +206,7 @@ const (
 	dropTime  = iota + 1
 	dropRatio // only beside the names of algorithms: the ratio follows from other columns, and a time does not
 	dropShare
+	dropGlobalAlgo
 	dropAlgo
 	dropGlobalShare // makes room for the ratio
 )
@@ -223,15 +224,16 @@ func (s *resultTable) sideBySideColumns(all seriesList, notes *footnotes) []term
 	for _, scope := range s.scopes {
 		group := textfmt.SanitizeCell(scope)
 		share := terminal.Column{Heading: "SHARE", Group: group, AlignRight: true, DropOrder: dropShare}
+		algo := terminal.Column{Heading: "ALGO", Group: group, DropOrder: dropAlgo}
 		if scope == record.GlobalScope && s.hasRatio() {
-			share.DropOrder = dropGlobalShare
+			share.DropOrder, algo.DropOrder = dropGlobalShare, dropGlobalAlgo
 		}
 		columns = append(columns,
 			terminal.Column{Heading: "TIME", Group: group, AlignRight: true, DropOrder: dropTime},
 			terminal.Column{Heading: "BUSBW", Group: group, AlignRight: true},
 			share)
 		if slices.ContainsFunc(all, tableSeries.chooses) {
-			columns = append(columns, terminal.Column{Heading: "ALGO", Group: group, DropOrder: dropAlgo})
+			columns = append(columns, algo)
 		}
 		if s.ratioFollows(scope) {
 			columns = append(columns, ratio)

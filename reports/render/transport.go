@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -67,27 +68,26 @@ func (s *resultTable) peerLink() string {
 	return "GPU peer access"
 }
 
-// ncclLinks names the transports in NCCL's log, which lists them as "P2P/CUMEM × 24, NET/IB/0/GDRDMA × 4".
+// ncclLinks names the transports in NCCL's log.
 // Networks keep NCCL's names, since busbw does not count what NCCL stages.
 func (s *resultTable) ncclLinks(m *record.Measurement) []string {
-	channels := m.Effective[record.NCCLTransports]
-	has := func(transport string) bool { return strings.Contains(channels, transport) }
+	path := ncclpath.Of(m.Effective)
 	var links []string
-	if has("P2P/MNNVL") && m.NodesPerGroup() > 1 {
+	if path.NVLink && m.NodesPerGroup() > max(1, path.MinDomains) {
 		links = append(links, "multi-node NVLink")
-	} else if has("P2P/") {
+	} else if path.Peer || path.Multicast {
 		links = append(links, s.peerLink())
 	}
-	if has("SHM") {
+	if path.SharedMemory {
 		links = append(links, "host memory")
 	}
-	switch {
-	case has("NET/IB"):
-		links = append(links, "NET/IB")
-	case has("NET/Socket"):
-		links = append(links, "NET/Socket")
-	case has("NET/"):
+	if path.Plugin {
 		links = append(links, "a network plugin")
+	} else if path.RDMA {
+		links = append(links, "NET/IB")
+	}
+	if path.Sockets {
+		links = append(links, "NET/Socket")
 	}
 	return links
 }

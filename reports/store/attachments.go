@@ -70,6 +70,7 @@ func ParseAttachments(text []byte, name string) (a conclusion.Attachments, err e
 	if err := json.Unmarshal(text, &doc); err != nil {
 		return a, fmt.Errorf("%s: expected the JSON output of busbw check, topo or accept: %w", name, err)
 	}
+	doc.UpgradeTests()
 	a.Findings, a.Odd, a.Diagnoses = append(doc.Findings, doc.Set...), doc.Odd, doc.Causes
 	accepted := conclusion.Acceptance{Profile: doc.Profile, Verdict: doc.Verdict, Gaps: doc.Gaps, Said: doc.Said, Details: doc.Details}
 	accepted.Run, accepted.Time, accepted.Unverified = doc.Run, doc.Time, map[string]bool{}

@@ -81,7 +81,7 @@ const mapEntryBytes = 64
 func memorySize(r *record.Result) int {
 	n := int(unsafe.Sizeof(*r)) + 8*(len(r.Seconds)+len(r.RankP50)+len(r.RankNodes)) + len(r.Pairs)*int(unsafe.Sizeof(record.Pair{}))
 	for _, s := range [...]string{r.Run, r.Verb, r.Op, r.Algorithm, r.Engine, r.Scope, r.Link, r.Memory, r.Dtype, r.Redop,
-		r.Mode, r.Layout, r.GPUWait, r.Average, r.Start, r.Source, r.Error} {
+		r.Mode, r.Layout, r.GPUWait, r.Average, r.Start, r.Source, r.Error, r.ErrorKind} {
 		n += len(s)
 	}
 	n += 8*(len(r.RankP99)+len(r.WrongNodes)) + len(r.Network.Link)
@@ -112,6 +112,9 @@ func memorySize(r *record.Result) int {
 			n += mapEntryBytes + len(k) + len(v)
 		}
 	}
+	for gap, text := range r.Gaps {
+		n += mapEntryBytes + len(gap) + len(text)
+	}
 	for _, c := range r.Counters {
 		n += int(unsafe.Sizeof(c)) + len(c.Name) + len(c.Most)
 	}
@@ -123,6 +126,9 @@ func memorySize(r *record.Result) int {
 	}
 	if r.Verbs != nil {
 		n += stringsSize(r.Verbs.Rails) + stringsSize(r.Verbs.Attributes)
+	}
+	if r.PairPorts != nil {
+		n += int(unsafe.Sizeof(*r.PairPorts)) + stringsSize(r.PairPorts.Fewer) + stringsSize(r.PairPorts.Lacking)
 	}
 	if r.RunnerUp != nil {
 		n += int(unsafe.Sizeof(*r.RunnerUp)) + len(r.RunnerUp.Algorithm)

@@ -35,7 +35,7 @@ func inflate(v reflect.Value, long string, n int) bool {
 		v.Set(reflect.MakeSlice(v.Type(), n, n))
 	case reflect.Map:
 		v.Set(reflect.MakeMap(v.Type()))
-		v.SetMapIndex(reflect.ValueOf(long), reflect.ValueOf(""))
+		v.SetMapIndex(reflect.ValueOf(long).Convert(v.Type().Key()), reflect.ValueOf(""))
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 		if v.Elem().Kind() != reflect.Struct {

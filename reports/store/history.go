@@ -88,7 +88,8 @@ func describeFile(dir, file string, info fs.FileInfo) record.HistoryEntry {
 		}
 		e.Runs = textfmt.AppendUnique(e.Runs, r.Run)
 		e.Commands = textfmt.AppendUnique(e.Commands, commandOf(&r))
-		if r.Error != "" {
+		isWarning := r.IsIncident() && r.Incident.Kind == record.PacketLoss
+		if r.Error != "" && !isWarning {
 			e.Failed++
 		}
 		if r.IsIncident() {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/term"
 )
@@ -24,14 +25,19 @@ func columns(w io.Writer) int {
 }
 
 // Messages returns a writer for the messages to a terminal. It wraps lines that the terminal would break inside a word.
-func Messages(f *os.File) io.Writer { return messages{f} }
+// A message takes the line of a progress bar, which returns below it.
+func Messages(f *os.File) io.Writer { return &messages{file: f} }
 
-type messages struct{ file *os.File }
+type messages struct {
+	file *os.File
+	bar  atomic.Pointer[Bar] // the latest, or nil
+}
 
-func (m messages) Fd() uintptr { return m.file.Fd() }
+func (m *messages) Fd() uintptr { return m.file.Fd() }
 
-func (m messages) Write(text []byte) (int, error) {
-	if _, err := m.file.WriteString(OnScreen(m).WrapLongLines(string(text))); err != nil {
+func (m *messages) Write(text []byte) (n int, err error) {
+	m.bar.Load().whileErased(func() { _, err = m.file.WriteString(OnScreen(m).WrapLongLines(string(text))) })
+	if err != nil {
 		return 0, err
 	}
 	return len(text), nil

@@ -140,3 +140,19 @@ func CountEach(values []string) string {
 	}
 	return strings.Join(out, ", ")
 }
+
+// And joins words as in a sentence: "a, b and c".
+func And[S ~string](words []S) string {
+	var b strings.Builder
+	for i, word := range words {
+		switch {
+		case i == 0:
+		case i == len(words)-1:
+			b.WriteString(" and ")
+		default:
+			b.WriteString(", ")
+		}
+		b.WriteString(string(word))
+	}
+	return b.String()
+}

@@ -74,12 +74,13 @@ func fourDigits(v float64) string {
 	return strconv.FormatFloat(v, 'f', 0, 64)
 }
 
-// Rate formats a bandwidth in GB/s (1e9 bytes) for a table: two decimals as in nccl-tests, and one from 100 up.
+// Rate formats a bandwidth in GB/s (1e9 bytes) for a table. It is like PreciseRate, but uses an exponent for a value that is
+// too small for eight columns.
 func Rate(gbps float64) string {
-	if gbps >= 99.995 {
-		return strconv.FormatFloat(gbps, 'f', 1, 64)
+	if gbps > 0 && gbps < 1e-5 {
+		return strconv.FormatFloat(gbps, 'e', 1, 64)
 	}
-	return strconv.FormatFloat(gbps, 'f', 2, 64)
+	return PreciseRate(gbps)
 }
 
 // OptionalRate is like Rate, but returns None unless ok.
@@ -109,7 +110,7 @@ func OptionalPercent(ratio float64, ok bool) string {
 	return Percent(ratio)
 }
 
-// PreciseRate is like Rate, but keeps at least two significant digits. It is for sentences, which should never have "0.00".
+// PreciseRate formats a bandwidth with two decimals as in nccl-tests, and one from 100 up. It keeps at least two significant digits.
 func PreciseRate(gbps float64) string {
 	return strconv.FormatFloat(gbps, 'f', preciseDecimals(gbps), 64)
 }
@@ -162,6 +163,9 @@ func Spread(vs []float64) string {
 
 // ShortRate formats a rate with few digits, but never as 0.
 func ShortRate(v float64) string {
+	if v > 0 && v < 1 {
+		return PreciseRate(v)
+	}
 	if v < 10 {
 		return fmt.Sprintf("%.2g", v)
 	}

@@ -19,7 +19,8 @@ func TestUnits(t *testing.T) {
 			t.Errorf("%g s: %q, want %q", s, got, want)
 		}
 	}
-	for g, want := range map[float64]string{0.00381: "0.00", 0.018: "0.02", 0.1: "0.10", 5.318: "5.32", 99.999: "100.0", 1234.56: "1234.6", 3e-7: "0.00"} {
+	for g, want := range map[float64]string{0.00381: "0.0038", 0.018: "0.018", 0.01: "0.010", 0.1: "0.10", 5.318: "5.32",
+		99.999: "100.0", 1234.56: "1234.6", 1e-5: "0.000010", 3e-7: "3.0e-07"} {
 		if got := Rate(g); got != want {
 			t.Errorf("%g GB/s: %q, want %q", g, got, want)
 		}

@@ -92,10 +92,10 @@ func TestRequests(t *testing.T) {
 		{"alice", "POST", "/v1/job", text, 200, `"job":"r-0"`}, // a retry: no second runner
 		{"alice", "POST", "/v1/job/r-0/command", `{"seq":1,"kind":"x","body":{}}`, 204, ""},
 		{"alice", "DELETE", "/v1/job/r-0", "", 204, ""},
-		{"alice", "POST", "/v1/job", text, 410, "job r-0 has already ended"},                                                                                 // a late request
-		{"bob", "POST", "/v1/job", strings.Replace(text, `"launch":0`, `"launch":0,"again":1`, 1), 409, "busy with job r-0, between two launches, of alice"}, // alice may start more launches
+		{"alice", "POST", "/v1/job", text, 410, "job r-0 has already ended"}, // a late request
+		{"bob", "GET", "/v1/reserve?command=run", "", 400, "expected the coordinator"},
 		{"alice", "POST", "/v1/job", strings.Replace(text, `"launch":0`, `"launch":0,"again":5`, 1), 200, `"job":"r-0.5"`},
-		{"alice", "DELETE", "/v1/job/r-0.5", "", 204, ""}, // other nodes refused, so it reserves none
+		{"alice", "DELETE", "/v1/job/r-0.5", "", 204, ""}, // a job alone reserves nothing
 		{"bob", "POST", "/v1/job", strings.Replace(text, `"launch":0`, `"launch":0,"again":6`, 1), 200, `"job":"r-0.6"`},
 		{"bob", "DELETE", "/v1/job/r-0.6", "", 204, ""},
 		{"-alice", "GET", "/v1/node", "", 403, "not that of a member"}, // alice has left

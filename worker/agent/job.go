@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"os/exec"
 	"sync"
 	"sync/atomic"
@@ -32,25 +33,25 @@ const maxDiagnosisBytes = 512 << 10
 
 // A job is a runner process and its owner.
 type job struct {
-	id        string
-	node      int
-	owner     cluster.Fingerprint
-	ownerName string
-	accepted  launch.Accepted // the response to the spec
-	since     time.Time
-	heartbeat time.Duration // interval between EventAlive events
-	command   string        // the busbw subcommand; empty for older releases
-	yields    bool          // any other job may preempt it
+	id          string
+	node        int
+	owner       cluster.Fingerprint
+	ownerName   string
+	coordinator string          // the owner's member ID
+	accepted    launch.Accepted // the response to the spec
+	since       time.Time
+	heartbeat   time.Duration // interval between EventAlive events
+	command     string        // the busbw subcommand; empty for older releases
+	yields      bool          // any other job may preempt it
 
 	cmd        *exec.Cmd
 	stderr     launch.Tail
 	log        *launch.Tail // with Spec.Diagnose: more of stderr
 	events     chan launch.Event
 	done       chan struct{} // closed once the runner has exited and its last event is queued
-	endErr     error         // this field and the next three are valid once done is closed
-	ended      time.Time
-	firstError string // the first failure that its ranks reported
-	children   []int  // the processes that it started
+	endErr     error         // this field and the next two are valid once done is closed
+	firstError string        // the first failure that its ranks reported
+	children   []int         // the processes that it started
 
 	stdinMu    sync.Mutex
 	stdin      io.WriteCloser
@@ -63,10 +64,13 @@ type job struct {
 
 // startJob starts a runner and sends it the spec.
 func startJob(id string, o Options, p launch.Spec) (*job, error) {
-	j := &job{id: id, node: p.Node, since: time.Now(), heartbeat: p.HeartbeatInterval(),
+	j := &job{id: id, node: p.Node, coordinator: p.Coordinator, since: time.Now(), heartbeat: p.HeartbeatInterval(),
 		events: make(chan launch.Event, 64), done: make(chan struct{})}
 	j.touchOwner()
 	j.cmd = exec.Command(o.Runner[0], o.Runner[1:]...)
+	if j.cmd.Path == ownProgram {
+		j.cmd.Args[0] = os.Args[0] // for ps and nvidia-smi
+	}
 	j.cmd.Env, j.cmd.Dir = runnerEnvironment(p), o.TrustedDirs.workDir()
 	j.cmd.Stderr, j.cmd.WaitDelay = &j.stderr, time.Second
 	if p.Diagnose {
@@ -124,13 +128,6 @@ func (j *job) send(c launch.Command) error {
 	return nil
 }
 
-// hasCommands reports whether the owner has sent a command, which it does only after all nodes have started.
-func (j *job) hasCommands() bool {
-	j.stdinMu.Lock()
-	defer j.stdinMu.Unlock()
-	return j.lastSeq > 0
-}
-
 // relayEvents forwards the runner's events until it exits, and then reports how it ended.
 func (j *job) relayEvents(stdout io.Reader) {
 	defer close(j.done)
@@ -172,7 +169,7 @@ func (j *job) relayEvents(stdout io.Reader) {
 	if garbage == nil {
 		garbage = launch.DescribeExit("its runner", err, &j.stderr, j.cmd.Env)
 	}
-	j.endErr, j.ended = garbage, time.Now()
+	j.endErr = garbage
 	j.reportLost(garbage)
 }
 
@@ -208,7 +205,7 @@ func (j *job) logLevel() slog.Level {
 }
 
 func (j *job) activity() launch.Activity {
-	return launch.Activity{Job: j.id, Command: j.command, By: j.ownerName, Seconds: time.Since(j.since).Seconds(), Between: j.finished()}
+	return launch.Activity{Job: j.id, Command: j.command, By: j.ownerName, Seconds: time.Since(j.since).Seconds()}
 }
 
 // redact removes the values of the runner's secret variables from its output.

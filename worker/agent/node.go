@@ -2,6 +2,7 @@ package agent
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,8 +29,11 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 	info := launch.NodeInfo{Host: a.self.Host, Defaults: defaults()}
 	_, info.Tuner = tuner.Installed()
 	info.GPUs = node.CountNVIDIA(os.DirFS("/"))
-	if j := a.latestJob(); j.running() {
-		info.Job, info.Busy = j.id, new(j.activity())
+	a.mu.Lock()
+	info.Busy = a.activity()
+	a.mu.Unlock()
+	if info.Busy != nil {
+		info.Job = info.Busy.Job
 	}
 	writeJSON(w, info)
 }
@@ -118,11 +122,12 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, fmt.Errorf("expected watch=0s to %s and gbps=0 or a rate", launch.MaxWatch))
 		return
 	}
-	if !a.checkMu.TryLock() {
-		refuse(w, http.StatusConflict, errors.New("the node is being checked already"))
+	name, _ := a.caller(r.TLS)
+	if other := a.beginCheck(name); other != nil {
+		refuseAsBusy(w, other)
 		return
 	}
-	defer a.checkMu.Unlock()
+	defer a.endCheck()
 	caller, _ := cluster.PeerFingerprint(r.TLS)
 	var since *check.Reading
 	again := q.Has("again")
@@ -199,9 +204,9 @@ func DefaultRanks(ctx context.Context) (int, error) {
 // If the driver does not answer, it counts the GPUs on the PCI bus, and without GPUs the CPUs. The driver is
 // queried in a subprocess, as in node.Local.
 func defaultRanks(ctx context.Context, root fs.FS, runner []string, timeout time.Duration) int {
-	onBus := node.CountNVIDIA(root)
-	if onBus == 0 {
-		return min(runtime.NumCPU(), cluster.MaxRanks)
+	cpus := min(runtime.NumCPU(), cluster.MaxRanks)
+	if !node.MayHaveNVIDIA(root) {
+		return cpus
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -211,5 +216,5 @@ func defaultRanks(ctx context.Context, root fs.FS, runner []string, timeout time
 	if n, bad := strconv.Atoi(strings.TrimSpace(string(out))); err == nil && bad == nil && n > 0 {
 		return min(n, cluster.MaxRanks)
 	}
-	return onBus
+	return cmp.Or(node.CountNVIDIA(root), cpus)
 }

@@ -26,6 +26,9 @@ import (
 // RunnerVerb is the hidden subcommand that calls runner.Run.
 const RunnerVerb = "runner"
 
+// ownProgram is this very build, even after an upgrade has replaced its file.
+const ownProgram = "/proc/self/exe"
+
 // Options configures a worker.
 type Options struct {
 	Secret  cluster.Secret
@@ -50,11 +53,7 @@ type Options struct {
 // Serve runs a worker until ctx ends or a fatal error occurs.
 func Serve(ctx context.Context, o Options) (err error) {
 	if o.Runner == nil {
-		exe, err := os.Executable()
-		if err != nil {
-			return fmt.Errorf("worker: %w", err)
-		}
-		o.Runner = []string{exe, RunnerVerb}
+		o.Runner = []string{ownProgram, RunnerVerb}
 	}
 	if o.Ranks == 0 {
 		o.Ranks = defaultRanks(ctx, os.DirFS("/"), o.Runner, node.DriverTimeout)

@@ -24,12 +24,9 @@ import (
 func (a *agent) handleState(w http.ResponseWriter, r *http.Request) {
 	flushHeader(w)
 	f, _ := cluster.PeerFingerprint(r.TLS)
-	j := a.latestJob()
-	var busy *launch.Activity
-	if j.running() {
-		busy = new(j.activity())
-	}
-	others := busy != nil && j.owner != f
+	a.mu.Lock()
+	busy, others := a.activity(), a.job.running() && a.job.owner != f
+	a.mu.Unlock()
 	n := &node.Node{Root: os.DirFS("/")}
 	if !others {
 		n = a.readNode(r.Context())

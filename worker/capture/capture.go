@@ -216,6 +216,7 @@ func judgeSections(all []parsedSection, device string, gbps float64) (got Readin
 		judge.GIDAgreement(d.gids),
 		section.UnreadNodes(sections, recognized),
 	)
+	got.Findings = append(got.Findings, section.UnclearNodes(sections, got.Findings)...)
 	return got
 }
 

@@ -7,6 +7,7 @@
 //
 // The hosts in NCCL's lines name nodes first. Otherwise only a launcher's prefix, a tool's banner, a prompt, or a heading
 // that is a host name does: "=== gpu01 ===", but not "=== Devices ===". "==> NAME <==" works for any name.
+// Other headings name nodes if devices of the same name, and not of the same GUID or UUID, repeat below them.
 // Whether and why a job failed comes from package imports.
 //
 // # Verdicts on saved output

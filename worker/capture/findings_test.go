@@ -397,3 +397,12 @@ func TestOneNodeNeedsNoRDMA(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowdownWithoutUtilization(t *testing.T) {
+	for idle, want := range map[string]record.Verdict{"Active": record.Warn, "Not Active": record.Fail} {
+		text := "GPU 00000000:18:00.0\n  Clocks Event Reasons\n    Idle : " + idle + "\n    HW Slowdown : Active\n"
+		if got := record.Worst(Judge(text, 0)); got != want {
+			t.Errorf("Idle is %s: got %s, want %s", idle, got, want)
+		}
+	}
+}

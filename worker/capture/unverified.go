@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/capture/logs"
@@ -54,7 +55,7 @@ func (o outputs) add(node string, kind outputKind, isFull bool) {
 	}
 }
 
-// missing returns a finding for each node that lacks a kind of output that most nodes have.
+// missing returns a finding for each node that lacks a kind of output that most nodes have. For ports, half of the nodes suffice.
 func (o outputs) missing(found []record.Finding) (out []record.Finding) {
 	nodes, count := map[string]bool{}, map[outputKind]int{}
 	for _, f := range found {
@@ -69,13 +70,21 @@ func (o outputs) missing(found []record.Finding) (out []record.Finding) {
 			count[of.kind]++
 		}
 	}
+	isOnlyInJob := map[string]bool{}
+	for _, f := range found {
+		if f.ID == findingid.Launch && !hasAny[f.Node] {
+			isOnlyInJob[f.Node] = true
+		}
+	}
 	for _, f := range found { // a node without any recognized output has a finding already
 		hasAny[f.Node] = hasAny[f.Node] || f.ID != findingid.Output
 	}
 	kinds := slices.Sorted(maps.Keys(count))
 	for _, node := range slices.Sorted(maps.Keys(nodes)) {
+		shouldListPorts := !isOnlyInJob[node] && !section.IsProgram(node)
 		for _, kind := range kinds {
-			if _, has := o[nodeOutput{node, kind}]; has || !hasAny[node] || 2*count[kind] <= len(nodes) {
+			isUsual := 2*count[kind] > len(nodes) || kind == portOutput && shouldListPorts && 2*count[kind] == len(nodes)
+			if _, has := o[nodeOutput{node, kind}]; has || !hasAny[node] || !isUsual {
 				continue
 			}
 			out = append(out, record.Finding{
@@ -86,6 +95,25 @@ func (o outputs) missing(found []record.Finding) (out []record.Finding) {
 		}
 	}
 	return out
+}
+
+// UnjudgedRest returns what a conclusion must say about the jobs whose logs do not show how they ended, or "".
+func UnjudgedRest(found []record.Finding) string {
+	open := sliceutil.Filter(found, logs.IsUnjudgedRest)
+	if len(open) == 0 {
+		return ""
+	}
+	var nodes []string
+	for _, f := range open {
+		if f.Node != "" {
+			nodes = append(nodes, f.Node)
+		}
+	}
+	what := open[0].Subject
+	if len(nodes) > 0 {
+		what += " on " + textfmt.Hostlist(sliceutil.Distinct(nodes))
+	}
+	return textfmt.Printable(what + ", since " + open[0].Got)
 }
 
 // DoubtOthers returns findings that keep nodes from passing while a failure has no node. If that failure is in one of

@@ -135,12 +135,11 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 }
 
 func takeSnapshot(n *node.Node, o Options) *snapshot {
-	s := &snapshot{Node: n, opts: o}
+	s := &snapshot{Node: n, opts: o, guest: topo.IsGuest(n.Root)}
 	s.machine = topo.ReadMachine(n.Root, n.GPUs, rdma.HCAs)
 	s.keepDataPorts()
 	s.pci = s.readPCI()
 	s.first = s.readCounters()
-	s.guest = topo.IsGuest(n.Root)
 	return s
 }
 

@@ -66,7 +66,7 @@ func (s *snapshot) memlockFact() string {
 	}
 	text, exempt := fmt.Sprintf("%d kB", n/1024), hasCapIPCLock(s.readFile("proc/self/status"))
 	switch {
-	case n >= judge.MinMemlock:
+	case n >= judge.AmpleMemlock:
 	case exempt != nil && *exempt:
 		text += ", but this process may lock without limit (CAP_IPC_LOCK)"
 	case len(s.hcas) == 0:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -105,7 +106,7 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 		return []record.Finding{newFinding(findingid.GPUDirect, "GPUDirect RDMA", record.NA,
 			s.GPUs[0].Name+" does not support it, so data goes through host memory")}
 	}
-	d := judge.GPUDirect{Origin: "node"}
+	d := judge.GPUDirect{Origin: "node", Optional: !judge.IsBuiltForGPUDirect(s.topology, s.guest)}
 	amd := len(s.GPUs) > 0 && node.CountVendor(s.GPUs, record.AMD) == len(s.GPUs) // amdgpu needs no peer memory module
 	if s.exists("sys/module") && !amd {
 		m := s.exists("sys/module/nvidia_peermem") || s.exists("sys/module/nv_peer_mem")
@@ -135,7 +136,7 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 			x.Subject, port = "GPUDirect RDMA of all ports", record.Device{}
 		}
 		x.Proved, x.Why, x.Obstacle = &yes, p.Why, p.Obstacle
-		x.How = p.GPU
+		x.How, x.Optional = p.GPU, d.Optional && !s.registersOnSameModel(p.HCA)
 		out = append(out, about(port, judge.GPUDirectRDMA(x))...)
 		if noneRegistered {
 			break
@@ -151,4 +152,15 @@ func checkGPUDirect(s *snapshot) []record.Finding {
 		out[0].State, out[0].Remedy = record.Registering, record.RegisteringRemedy(s.GPUs[i]) // CUDA does not start until then
 	}
 	return out
+}
+
+// registersOnSameModel reports whether GPU memory was registered with a NIC of the same model as an RDMA device.
+func (s *snapshot) registersOnSameModel(device string) bool {
+	modelOf := func(name string) string {
+		if i := slices.IndexFunc(s.hcas, func(h rdma.HCA) bool { return h.Name == name }); i >= 0 {
+			return s.hcas[i].Type
+		}
+		return ""
+	}
+	return slices.ContainsFunc(s.opts.Probes, func(p Probe) bool { return p.GPU != "" && modelOf(p.HCA) == modelOf(device) })
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -40,7 +41,7 @@ func (s *snapshot) readPCI() []judge.PCI {
 		switch rate, nic := nics[addr]; {
 		case nic:
 			d := s.readDevice(t, judge.NIC)
-			d.PortGbps = rate
+			d.PortGbps, d.CardGbps = rate, s.cardGbps(d.Device())
 			out = append(out, d)
 		case gpu >= 0:
 			out = append(out, s.readGPU(t, s.GPUs[gpu]))
@@ -65,6 +66,25 @@ func (s *snapshot) readPCI() []judge.PCI {
 		out = append(out, s.readDevice(topo.ReadDevice(s.Root, b), judge.Bridge))
 	}
 	return out
+}
+
+// cardGbps returns the total rate of a card's active data ports and bond members, or 0 unless it has several.
+func (s *snapshot) cardGbps(card record.Device) (gbps float64) {
+	links := 0
+	for _, h := range s.hcas {
+		if (record.Device{PCI: h.PCI}).Card() != card.Card() || s.guest || topo.IsVirtualFunction(s.Root, h.PCI) {
+			continue
+		}
+		for _, p := range h.Ports {
+			if p.State == rdma.PortActive {
+				gbps, links = gbps+p.LineGbps(), links+len(p.Links())
+			}
+		}
+	}
+	if links < 2 {
+		return 0
+	}
+	return gbps
 }
 
 // areLinked reports whether NVLink or XGMI joins two GPUs.

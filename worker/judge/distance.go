@@ -32,7 +32,7 @@ func NICDistances(t record.Topology, switched map[string]bool, from Origin, node
 		f.Got, f.Want = distances[len(distances)-r]+" to "+joinNames(names), "PIX or PXB (only PCIe switches in between)"
 		f.Evidence = []record.Evidence{from.evidence("", f.Got)}
 		switch {
-		case r == 1, guest:
+		case r == rankUnknown, guest:
 			f.Verdict = record.Unknown
 			if guest {
 				f.Got += "; a virtual machine may not show the physical PCIe tree"
@@ -98,7 +98,10 @@ func sharesNICs(t record.Topology) bool {
 // the end. Paths that rank above rankPHB cross only PCIe switches.
 var distances = []string{record.PathPIX, record.PathPXB, record.PathPHB, record.PathNODE, record.PathSYS, record.PathUnknown}
 
-const rankPHB = 4
+const (
+	rankUnknown = 1
+	rankPHB     = 4
+)
 
 // nearestNICs returns the RDMA NICs nearest to a GPU, and the rank r of their distance: higher is nearer, 1 is
 // unknown, and 0 means no NIC.

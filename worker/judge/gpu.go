@@ -55,10 +55,13 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 	switch {
 	case slices.ContainsFunc(models, func(m string) bool { return m != models[0] }):
 		f.Verdict, f.Want = record.Warn, "one GPU model"
-		f.Remedy = "exclude the others (CUDA_VISIBLE_DEVICES), or expect the speed of the slowest"
+		f.Remedy = "expect the speed of the slowest, or leave it out of a run (CUDA_VISIBLE_DEVICES)"
 	case len(gpus) >= 3 && oneShortOfPowerOfTwo && !workstation:
 		f.Verdict, f.Want = record.Warn, fmt.Sprintf("%d, the usual number", len(gpus)+1)
 		f.Remedy = "check the kernel log (Xid 79) and lspci for a GPU that has fallen off the bus, and reboot"
+		if hardware.GPUOf(gpus[0].Name).IsCard() {
+			f.Remedy = "unless it was built with this number, " + f.Remedy
+		}
 	}
 	if why != "" && gpus[0].Fault != record.DriverMismatch { // GPUFaults fails that
 		return []record.Finding{f, {ID: findingid.GPUDriver, Node: node, Subject: "GPU driver", Verdict: record.Unknown, Got: why}}
@@ -206,7 +209,7 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 func SavedGPUClocks(gpus []record.GPU, from Origin, node string) (out []record.Finding) {
 	for _, g := range gpus {
 		found := GPUClocks([]record.GPU{g}, from, node)
-		if HasBareSlowdown(g) && !isBusy(g) {
+		if HasBareSlowdown(g) && isIdle(g) {
 			deferToLoad(&found[0], "which an idle GPU may also show while its clocks change")
 		}
 		out = append(out, found...)
@@ -231,9 +234,12 @@ func hasHardwareSlowdown(g record.GPU) bool {
 
 func isBusy(g record.GPU) bool { return g.UtilisationPct != nil && *g.UtilisationPct >= minBusyPercent }
 
+// isIdle is not the opposite of isBusy: a GPU whose utilization is unknown is neither.
+func isIdle(g record.GPU) bool { return g.UtilisationPct != nil && !isBusy(g) }
+
 // isCoolAndIdle reports whether a GPU is far from any temperature at which the driver has to lower its clocks (nvml.h).
 func isCoolAndIdle(g record.GPU) bool {
-	return !isBusy(g) && g.TemperatureC != nil && *g.TemperatureC < coolGPUTempC
+	return isIdle(g) && g.TemperatureC != nil && *g.TemperatureC < coolGPUTempC
 }
 
 // deferToLoad turns the failure of an idle GPU into a warning.
@@ -312,6 +318,8 @@ func clockFindings(g record.GPU, from Origin, node string) []record.Finding {
 	f.Got = fmt.Sprintf("%d of %d MHz", *g.ClockMHz, *g.ClockMaxMHz)
 	f.Evidence = []record.Evidence{from.evidence("SM clock", f.Got)}
 	switch {
+	case g.UtilisationPct == nil:
+		f.Verdict, f.Got = record.NA, f.Got+"; not judged, because the utilization is unknown"
 	case !isBusy(g):
 		f.Verdict, f.Got = record.NA, f.Got+"; not judged, because the GPU is not busy"
 	case float64(*g.ClockMHz) < minClockShare*float64(*g.ClockMaxMHz):

@@ -2,8 +2,10 @@ package judge
 
 import (
 	"cmp"
+	"slices"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
@@ -24,6 +26,7 @@ type GPUDirect struct {
 	Staged        bool     // NCCL's log has channels without GDRDMA
 	Used          bool     // NCCL's log has channels with GDRDMA
 	NCCL          string   // version
+	Optional      bool     // the machine is not built for it; see IsBuiltForGPUDirect
 }
 
 // Obstacle is what prevented an attempt to register GPU memory.
@@ -62,7 +65,30 @@ func GPUDirectRDMA(d GPUDirect) []record.Finding {
 	default:
 		d.judgeSigns(&f)
 	}
+	if f.Verdict == record.Fail && d.Optional && d.Obstacle == "" {
+		f.Evidence = append(f.Evidence, record.Evidence{From: "GPU memory", Value: f.Got})
+		f.Got = "no GPUDirect"
+		warnByDesign(&f, "data between nodes takes a copy through host memory at each end, "+
+			"as it does by default where no GPU shares a PCIe switch with a NIC", f.Remedy)
+	}
 	return []record.Finding{f}
+}
+
+// IsBuiltForGPUDirect reports whether a machine may be meant to use GPUDirect RDMA. It is not if all its GPUs are cards, and
+// none shares a PCIe switch with a NIC. A virtual machine (guest) may hide its switches, so its GPUs must be known to be cards.
+func IsBuiltForGPUDirect(t record.Topology, guest bool) bool {
+	isUp := func(l record.NVLink) bool { return is(l.Up, true) }
+	for i, g := range t.GPUs {
+		model := hardware.GPUOf(g.Name)
+		hasLinks := len(g.XGMI) > 0 || is(g.C2C, true) || slices.ContainsFunc(g.NVLinks, isUp)
+		isCard := model.IsCard() || model.MayBeCard() && !hasLinks && !guest
+		_, rank := nearestNICs(t, i)
+		mayBeNear := rank > rankPHB || rank <= rankUnknown && !guest
+		if !isCard || mayBeNear {
+			return true
+		}
+	}
+	return len(t.GPUs) == 0
 }
 
 const loadPeermem = "load nvidia_peermem (modprobe, and at boot), or use a driver and kernel (5.12 and later) with dma-buf"

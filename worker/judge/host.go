@@ -18,9 +18,12 @@ type Memlock struct {
 	Needed        bool   // the node uses RDMA
 }
 
-// MinMemlock is the smallest limit that counts as unlimited. busbw and NCCL register much less per rank, but more
-// than the common defaults of 64 kB and 8 MB.
-const MinMemlock = 64 << 30
+const (
+	// MinMemlock is the smallest limit that does not fail. It is twice what a pair test registers for eight ports by default.
+	MinMemlock = 512 << 20
+	// AmpleMemlock is the smallest limit that counts as unlimited. Some distributions give a login an eighth of the RAM.
+	AmpleMemlock = 64 << 30
+)
 
 // MemlockLimit judges a locked-memory limit. It must be the limit of the process that registers memory, which may differ
 // from that of a login shell.
@@ -41,11 +44,13 @@ func MemlockLimit(m Memlock) []record.Finding {
 	switch {
 	case m.Refused != "":
 		f.Verdict, f.Remedy = record.Fail, remedy
-	case m.Bytes < 0 || m.Bytes >= MinMemlock:
+	case m.Bytes < 0 || m.Bytes >= AmpleMemlock:
 	case m.Privileged != nil && *m.Privileged:
 		f.Got += ", but this process is exempt (CAP_IPC_LOCK)"
 	case !m.Needed:
 		f.Verdict, f.Got = record.NA, f.Got+"; sufficient without RDMA devices"
+	case m.Bytes >= MinMemlock:
+		warnByDesign(&f, fmt.Sprintf("a process can register no more than %.3g GiB of host memory", float64(m.Bytes)/(1<<30)), remedy)
 	default:
 		f.Verdict, f.Remedy = record.Fail, remedy
 	}

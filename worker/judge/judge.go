@@ -50,6 +50,12 @@ func addProblem(f *record.Finding, v record.Verdict, why, remedy string) {
 	f.Got += "; " + why
 }
 
+// warnByDesign makes f the warning about a limit by design, and adds what that costs.
+func warnByDesign(f *record.Finding, cost, remedy string) {
+	f.Verdict, f.State, f.Remedy = record.Warn, record.ByDesign, remedy
+	f.Got += ": " + cost
+}
+
 func nonEmpty(ss ...string) []string {
 	return sliceutil.Filter(ss, func(s string) bool { return s != "" })
 }

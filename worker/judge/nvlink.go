@@ -117,6 +117,8 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	case len(down) > 0 && n < maxUp:
 		f.Verdict, f.Want = record.Fail, fmt.Sprintf("%d links, like other GPUs of this node%s", maxUp, hardware.IfUnlisted(g.Name))
 		f.Remedy = "reset the GPU, then reboot the node; then check the baseboard"
+	case len(down) > 0 && model.IsCard(): // both ends of a bridge lose the same links
+		f.Verdict, f.Want, f.Remedy = record.Warn, "none inactive", "check that all NVLink bridges are installed and fully seated"
 	case len(down) > 0:
 		f.Verdict = record.Unknown
 		f.Got += "; the expected number for this model is unknown, and no other GPU has more" + hardware.IfUnlisted(g.Name)

@@ -39,7 +39,7 @@ func TestNVLinksAgainstModelAndPeers(t *testing.T) {
 		{"93 % of the model's rate", of(gpu("A100-SXM4", 12, 0, 23.25)), "pass"},
 		{"less", of(gpu("A100-SXM4", 12, 0, 23.24)), "fail"},
 		{"slower than its other links", of(gpu("new", 3, 0, 47, 50, 46)), "fail: link 2, 46, 50, !link 0"},
-		{"a link that is down has no rate", of(gpu("H200 NVL", 1, 1, 25, 0)), "unknown: unknown"},
+		{"a link that is down has no rate", of(gpu("H200 NVL", 1, 1, 25, 0)), "warn: bridges"},
 		{"unwired links", of(gpu("H100 NVL", 12, 6)), "pass: 12, 17, 12, 6"},
 		{"one of them is listed", of(gpu("H100 NVL", 12, 1)), "pass: design"},
 		{"none is listed", of(gpu("H100 NVL", 12, 0)), "pass: !design"},

@@ -36,6 +36,7 @@ type PCI struct {
 	C2C                bool     // the GPU's driver reports NVLink-C2C
 	DataDirect         bool     // a NIC's second PCI function, through which it reaches a GPU
 	PortGbps           float64  // total rate of a NIC's ports
+	CardGbps           float64  // the same for all functions of its card, if several ports are active
 	ACS                *uint16  // ACS control register of a bridge
 	ACSDenied          bool     // the register exists, but reading it was not permitted
 	Payload, ReadReq   int      // max payload size and max read request size, bytes
@@ -76,6 +77,7 @@ func PCIeLinks(devices []PCI) []record.Finding {
 	var out []record.Finding
 	seen := map[string]bool{}
 	hasDataDirect := slices.ContainsFunc(devices, func(d PCI) bool { return d.DataDirect })
+	hasBoard := slices.ContainsFunc(devices, PCI.isOnBoard)
 	for _, d := range devices {
 		if d.Kind != NIC && d.Kind != GPU || seen[d.slotKey()] {
 			continue
@@ -107,6 +109,9 @@ func PCIeLinks(devices []PCI) []record.Finding {
 					end.PortGbps = 0 // the traffic of GPUs takes another link
 				}
 				f := linkFinding(end, above, slow)
+				if a == d.Addr && !hasBoard {
+					nameSlotLimit(&f, d, d.slowestLink(by))
+				}
 				if hardware.GPUOf(d.Name).Has(hardware.PlaceholderPCIe) {
 					f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a placeholder: the GPU is part of the CPU's chip", "", ""
 				} else if d.OnC2C() || d.DataDirect {
@@ -213,7 +218,7 @@ func linkFinding(d, above PCI, why slowness) record.Finding {
 	case slot && d.Kind == NIC && d.PortGbps > 0 && hardware.PCIeGbps(d.Speed, d.Width) < d.PortGbps:
 		f.Verdict = record.Warn
 		f.Got += d.usableRate()
-		f.Remedy = "move the card to a slot that is as fast as its ports"
+		f.Remedy = fasterSlotRemedy
 	case d.MaxSpeed == 0 || d.MaxWidth == 0:
 		f.Verdict = record.Unknown
 		f.Got += ": the device's maximum is not reported"

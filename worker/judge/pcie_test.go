@@ -169,7 +169,7 @@ func TestLinkOfACardInASlot(t *testing.T) {
 		{"a slow slot", gen4, "warn: 252, 400, 16 GT/s x16, r0, move"},
 		{"a slot of one lane", of(func(s, c *PCI) { s.MaxWidth, c.Width = 1, 1 }), "warn: x1, 32, x1, r0"},
 		{"a slot that just suffices", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, c.PortGbps = 2.5, 2.5, 32 }), "pass"},
-		{"a GPU in a slow slot", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, c.Kind = 16, 16, GPU }), "pass"},
+		{"a GPU in a slow slot", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, c.Kind = 16, 16, GPU }), "warn: 50 %"},
 		{"slower than a slow slot", of(func(s, c *PCI) { s.MaxSpeed, c.Speed = 16, 8 }), "fail: 8 GT/s, 16 GT/s"},
 		{"the slot of another node", of(func(s, c *PCI) { s.MaxSpeed, c.Speed, s.Node = 16, 16, "b" }), "fail"},
 		{"the slot's own state is not a limit", of(func(s, c *PCI) { s.Speed, s.Width, c.Speed = 16, 8, 16 }), "fail: 32 GT/s x16"},

@@ -149,7 +149,8 @@ func TestThresholdsOfHostAndPCIe(t *testing.T) {
 	}
 	checkThresholds(t, []thresholdCase{
 		{"locked memory", func(x float64) []record.Finding { return MemlockLimit(Memlock{Bytes: int64(x), Needed: true}) },
-			verdictsAt{-1: record.Pass, 0: record.Fail, 64<<30 - 1: record.Fail, 64 << 30: record.Pass}},
+			verdictsAt{-1: record.Pass, 0: record.Fail, 512<<20 - 1: record.Fail, 512 << 20: record.Warn, 64<<30 - 1: record.Warn,
+				64 << 30: record.Pass}},
 		{"shared memory", func(x float64) []record.Finding { return []record.Finding{SharedMemory(int64(x), "", "", "")} },
 			verdictsAt{1<<30 - 1: record.Warn, 1 << 30: record.Pass}},
 		{"link speed", nic(PCIeLinks, func(d *PCI, x float64) { d.Speed = x }), verdictsAt{0: record.Unknown, 31.6: record.Fail, 31.7: record.Pass}},

@@ -141,7 +141,7 @@ func TestVerdictsOfLinksBetweenGPUs(t *testing.T) {
 	}
 	expectVerdicts(t, "f ff pfu", nvlinks("H200", 18, 0, 0), nvlinks("H200", 18, 0, 1), nvlinks("H200", 18, 18, 17, 17))
 	expectVerdicts(t, "uf u n n", nvlinks("H200", 17, 17, 16), nvlinks("H200", 0, 0), nvlinks("V100-PCIE", 0, 0), nvlinks("new", 0, 0))
-	expectVerdicts(t, "pf pf ufu", nvlinks("H100 NVL", 18, 12, 11), nvlinks("new", 4, 4, 3), nvlinks("H200 NVL", 4, 3, 2, 4))
+	expectVerdicts(t, "pf pf wfu", nvlinks("H100 NVL", 18, 12, 11), nvlinks("new", 4, 4, 3), nvlinks("H200 NVL", 4, 3, 2, 4))
 	for _, bridged := range []string{"H100 PCIe", "H200 NVL", "RTX A6000", "A30", "A40"} {
 		expectVerdicts(t, "ww", nvlinks(bridged, 18, 0, 0))
 	}

@@ -179,6 +179,16 @@ func CountNVIDIA(root fs.FS) int {
 	return CountVendor(gpus, record.NVIDIA)
 }
 
+// MayHaveNVIDIA reports whether CUDA may find a GPU. WSL and sandboxed containers show a device file, but no GPU on the PCI bus.
+func MayHaveNVIDIA(root fs.FS) bool {
+	for _, name := range []string{"dev/dxg", "dev/nvidiactl"} {
+		if _, err := fs.Stat(root, name); err == nil {
+			return true
+		}
+	}
+	return CountNVIDIA(root) > 0
+}
+
 // GPUsVerb is the argument that makes a runner call PrintGPUs.
 const GPUsVerb = "gpus"
 

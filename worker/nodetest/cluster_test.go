@@ -51,7 +51,10 @@ func startWorkers(t *testing.T, built, network string, flags []string, ms ...*Ma
 			t.Fatal(err)
 		}
 		at := freeAddress(t)
-		args := []string{built + "/busbw", "worker", "--secret-file", key, "--bind", at, "--name", m.Host, "--ranks", "2"}
+		args := []string{built + "/busbw", "worker", "--secret-file", key, "--bind", at, "--name", m.Host}
+		if len(m.gpus) != 1 {
+			args = append(args, "--ranks", "2")
+		}
 		if i > 0 {
 			args = append(args, "--join", join[len(join)-1])
 		} else {

@@ -18,6 +18,11 @@
 // counters. busbw check must then pass. For three of them, so must the printed re-test and the last acceptance. The log
 // lines follow the drivers' formats, but no real repair was recorded.
 //
+// # Small machines
+//
+// On SmallPlatforms, tests type what a new user would, and then each next command that busbw prints. All must succeed.
+// With -defaults, they add no flags that save time.
+//
 // # Timing model
 //
 // testdata/model gives the fake driver and the fake libibverbs a shared, modelled clock and counters. Copies, kernels

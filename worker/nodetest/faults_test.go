@@ -178,7 +178,7 @@ func faults() []fault {
 			for _, file := range []string{m.PCI("20:01.1") + "/max_link_speed", m.PCI("21:00.0") + "/current_link_speed"} {
 				m.Put(file, "8.0 GT/s PCIe")
 			}
-		}, check: "nodes-equal", part: `l40s-03 .*21:00.0`, remedy: "slot"},
+		}, check: "pcie-link", part: `l40s-03 .*21:00.0`, remedy: "slot"},
 		{on: "hgx-h200", name: "another MTU on one node's interfaces", cluster: true, plant: func(m *Machine) {
 			for i := range 8 {
 				m.Put(fmt.Sprintf("%s/net/rdma%d/mtu", m.NICSlot(fmt.Sprintf("mlx5_%d", i)), i), "4200")

@@ -229,6 +229,7 @@ type goal struct {
 
 func goals() []goal {
 	staged := []string{"NCCL_NET_GDR_LEVEL=LOC"}
+	oneNIC := []string{"NCCL_IB_HCA==mlx5_0"}
 	return []goal{
 		{collective{2, 1, "all_reduce", "ring", "64M", nil}, 0.90 * lineRate},
 		{collective{2, 1, "all_reduce", "ring", "1G", nil}, 0.90 * lineRate},
@@ -250,6 +251,12 @@ func goals() []goal {
 		{collective{2, 8, "broadcast", "auto", "1G", nil}, 320},
 		{collective{2, 1, "broadcast", "auto", "1G", staged}, 0.70 * lineRate},
 		{collective{2, 1, "all_reduce", "auto", "1G", staged}, 0.45 * lineRate},
+		// Between two nodes, the tree sends the message once, and busbw counts it 30/16 times.
+		{collective{2, 8, "all_reduce", "ring", "1G", oneNIC}, 0.90 * lineRate},
+		{collective{2, 8, "all_reduce", "tree", "1G", oneNIC}, 0.90 * lineRate * 30 / 16},
+		{collective{2, 8, "all_reduce", "auto", "1G", oneNIC}, 0.90 * lineRate * 30 / 16},
+		{collective{2, 8, "broadcast", "tree", "1G", oneNIC}, 0.90 * lineRate},
+		{collective{2, 8, "broadcast", "auto", "1G", oneNIC}, 0.90 * lineRate},
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -139,7 +140,7 @@ func problems(t *testing.T, out string) (bad []record.Finding) {
 }
 
 func platform(name string) *Platform {
-	for _, p := range append(Platforms(), FieldPlatforms()...) {
+	for _, p := range slices.Concat(Platforms(), FieldPlatforms(), SmallPlatforms()) {
 		if p.Name == name {
 			return p
 		}

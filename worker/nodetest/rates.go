@@ -18,6 +18,9 @@ type gpuRates struct {
 // Assumption: every such link carries as much in each direction.
 const pcie4GBps = 26.0
 
+// pcie3GBps is an assumption: half the PCIe 4 rate.
+const pcie3GBps = pcie4GBps / 2
+
 // pcie6GBps is an assumption: twice the PCIe 5 rate in model_constants.h.
 const pcie6GBps = 110.0
 
@@ -42,6 +45,10 @@ func modelledGPUs() map[string]gpuRates {
 		gb300Product: {nvlink: 746, host: 180, memory: memoryShare * 8000},
 		// Assumption: peer copies over PCIe are as fast as those from the host.
 		l40s.GPU.Product: {host: pcie4GBps, memory: memoryShare * 864},
+		a40Product:       {host: pcie4GBps, memory: memoryShare * 696},
+		v100Product:      {host: pcie3GBps, memory: memoryShare * 900},
+		rtx4080Product:   {host: pcie4GBps, memory: memoryShare * 717},
+		laptopProduct:    {host: pcie4GBps, memory: memoryShare * 256},
 	}
 }
 
@@ -69,7 +76,7 @@ func (m *Machine) addModel() {
 			add("rate %s %d %g", p, index, gbps)
 		}
 	}
-	pcie := map[int]float64{4: pcie4GBps, 6: pcie6GBps} // by generation
+	pcie := map[int]float64{3: pcie3GBps, 4: pcie4GBps, 6: pcie6GBps} // by generation
 	rates := modelledGPUs()[m.GPU.Product]
 	if m.GPU.Links == 0 {
 		add("no-nvlink")
@@ -79,7 +86,7 @@ func (m *Machine) addModel() {
 		if len(s.GPUs) > 0 {
 			rate(partUplink, slot, rates.host)
 		} else {
-			rate(partUplink, slot, pcie[s.NICs[0].Gen])
+			rate(partUplink, slot, pcie[s.NICs[0].Gen]*float64(s.NICs[0].Lanes)/16) // the ports of a card share it
 		}
 		for range s.GPUs {
 			add("gpu %d %d", gpu, slot)

@@ -375,6 +375,19 @@ func (r *runner) allocateGPU(c *activeCase, b launch.CaseBody) (refused string, 
 	return "", r.registerGPUs()
 }
 
+// fitIdleGPUs reports whether the planned buffers of ranks fit their GPUs, without rotation and without other programs.
+func fitIdleGPUs(ranks []*rank) bool {
+	need := map[int]int64{} // by GPU
+	for _, k := range ranks {
+		d := k.gpuCtx.Device
+		need[d.Ordinal] += k.slots.bytes() / int64(max(1, k.slots.count))
+		if need[d.Ordinal] > launch.RoomForBuffers(d.Memory) {
+			return false
+		}
+	}
+	return true
+}
+
 // grownBytes returns the size of the regions after each has grown as needed.
 func (s *slots) grownBytes() int64 {
 	n := int64(s.count)

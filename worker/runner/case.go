@@ -102,9 +102,11 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 		}
 	}
 	if reply.Refused == "" {
+		active := r.activeRanks() // a refusal ends the case
 		if reply.Refused, err = r.allocate(c, b); err != nil {
 			return nil, err
 		}
+		reply.Occupied = reply.Refused != "" && r.gpus.islands != nil && fitIdleGPUs(active)
 	}
 	reply.Registered = b.Register
 	if b.Register != "" && reply.Refused == "" {

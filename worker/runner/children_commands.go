@@ -147,6 +147,7 @@ func (r *runner) prepareInChildren(cs *children, b launch.CaseBody) (any, error)
 	all := replies[0]
 	for _, one := range replies {
 		all.Refused = cmp.Or(all.Refused, one.Refused)
+		all.Occupied = all.Occupied || one.Occupied
 	}
 	all.Digest, all.Join = digest, r.mesh != nil && r.mesh.needsJoin
 	return all, cmp.Or(r.nccl.log.markCase(), r.snapshotCounters())
@@ -218,6 +219,7 @@ func (r *runner) reportCountersWithChildren() (any, error) {
 	}
 	all.Effective = replies[0].Effective // it names the library
 	maps.Copy(all.Effective, r.nccl.log.effectiveSettings())
+	all.Sockets = r.nccl.log.socketInterfaces(r.root, all.Effective)
 	for _, one := range replies {
 		for _, more := range one.Moved {
 			i := slices.IndexFunc(all.Moved, func(c launch.CounterChange) bool { return c.Name == record.CounterTCPRetransmits })

@@ -121,6 +121,7 @@ func (r *runner) reportCounters() (reply launch.PortsReply, err error) {
 	reply.Effective = r.gpuLaunchMode()
 	if r.onNCCL.Load() && r.children.Load() == nil {
 		reply.Effective = r.ncclEffective()
+		reply.Sockets = r.nccl.log.socketInterfaces(r.root, reply.Effective)
 	}
 	if r.mesh == nil {
 		return reply, nil
@@ -306,6 +307,21 @@ func totalRetransmits() (n uint64) {
 // maxReportedPeers limits the connections that a heartbeat reports.
 const maxReportedPeers = 256
 
+// stalledTimeouts is the number of retransmission time-outs in a row after which a connection counts as stalled. They double from
+// Linux's minimum of 0.2 s, so these take 3 s.
+const stalledTimeouts = 4
+
+// socketAddr returns the IP address of a socket's end. It is invalid after an error.
+func socketAddr(at unix.Sockaddr, _ error) netip.Addr {
+	switch a := at.(type) {
+	case *unix.SockaddrInet4:
+		return netip.AddrFrom4(a.Addr)
+	case *unix.SockaddrInet6:
+		return netip.AddrFrom16(a.Addr).Unmap()
+	}
+	return netip.Addr{}
+}
+
 // tcpRetransmits returns the segments that this process's TCP connections have sent and retransmitted, by peer
 // address (tcp(7), TCP_INFO). Peers with the most retransmits come first.
 func tcpRetransmits() []launch.Retransmits {
@@ -313,7 +329,8 @@ func tcpRetransmits() []launch.Retransmits {
 	if err != nil {
 		return nil
 	}
-	by := map[netip.Addr]*launch.Retransmits{}
+	type ends struct{ local, peer netip.Addr }
+	by := map[ends]*launch.Retransmits{}
 	for _, f := range fds {
 		fd, err := strconv.Atoi(f.Name())
 		if err != nil {
@@ -323,21 +340,19 @@ func tcpRetransmits() []launch.Retransmits {
 		if err != nil || info.Segs_out == 0 {
 			continue // not a TCP connection
 		}
-		peer := netip.Addr{}
-		switch at, _ := unix.Getpeername(fd); a := at.(type) {
-		case *unix.SockaddrInet4:
-			peer = netip.AddrFrom4(a.Addr)
-		case *unix.SockaddrInet6:
-			peer = netip.AddrFrom16(a.Addr).Unmap()
-		}
-		if !peer.IsValid() || peer.IsLoopback() {
+		key := ends{socketAddr(unix.Getsockname(fd)), socketAddr(unix.Getpeername(fd))}
+		if !key.peer.IsValid() || key.peer.IsLoopback() {
 			continue
 		}
-		if by[peer] == nil {
-			by[peer] = &launch.Retransmits{Peer: peer}
+		if by[key] == nil {
+			by[key] = &launch.Retransmits{Local: key.local, Peer: key.peer}
 		}
-		by[peer].Segments += uint64(info.Segs_out)
-		by[peer].Retransmitted += uint64(info.Total_retrans)
+		r := by[key]
+		r.Bytes += info.Bytes_acked
+		r.Segments += uint64(info.Segs_out)
+		r.Retransmitted += uint64(info.Total_retrans)
+		r.Spurious += uint64(info.Dsack_dups)
+		r.Stalled = r.Stalled || info.Retransmits >= stalledTimeouts
 	}
 	var all []launch.Retransmits
 	for _, r := range by {

@@ -128,7 +128,9 @@ func TestRetransmitsAddUpByPeer(t *testing.T) {
 	connect(3)
 	connect(2)
 	must(t, unix.Connect(rawTCPSocket(t, unix.AF_INET6), &unix.SockaddrInet6{Addr: peer(3).As16(), Port: port}))
-	expectKnown(t, "without losses", tcpRetransmits(), []launch.Retransmits{{Peer: peer(2), Segments: 2}, {Peer: peer(3), Segments: 4}})
+	expectKnown(t, "without losses", tcpRetransmits(), []launch.Retransmits{ // a SYN counts as a byte
+		{Local: peer(1), Peer: peer(2), Bytes: 1, Segments: 2}, {Local: peer(1), Peer: peer(3), Bytes: 2, Segments: 4},
+	})
 
 	for _, i := range []int{5, 4, 5} { // a server without Fast Open drops the data of a SYN, which is then sent again at once
 		fd := rawTCPSocket(t, unix.AF_INET)

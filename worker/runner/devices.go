@@ -11,6 +11,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
@@ -44,7 +45,24 @@ func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 		reply.None = append(reply.None, launch.NoDevice{Test: launch.HostToDevice, Why: why})
 	}
 	reply.Tests = append(reply.Tests, r.testCopies(gpus, b)...)
+	r.addSlots(reply.Tests, infos)
 	return reply, closeGPUs(gpus)
+}
+
+// addSlots sets the rate for which the PCIe links of each test are built. It sets none beside a GPU board, whose slots must
+// all be alike, or in a virtual machine, whose links are invented.
+func (r *runner) addSlots(tests []launch.DeviceTest, gpus []gpu.Info) {
+	if topo.IsGuest(r.root) || slices.ContainsFunc(gpus, func(g gpu.Info) bool { return !hardware.GPUOf(g.Name).MayBeCard() }) {
+		return
+	}
+	for i := range tests {
+		switch t := &tests[i]; {
+		case len(t.Devices) == 1:
+			t.SlotGbps = topo.SlotGbps(r.root, t.Devices[0].PCI, "")
+		case t.Pair == nil || t.Pair.NVLinkClass == "":
+			t.SlotGbps = topo.SlotGbps(r.root, t.Devices[0].PCI, t.Devices[1].PCI)
+		}
+	}
 }
 
 // usableRails returns the active data ports, or the reason why there are none.
@@ -103,13 +121,17 @@ func runOnCPUs(list string, f func()) {
 }
 
 // testLoopback measures a port against itself, in host memory and in the memory of the nearest GPU. Like
-// ib_write_bw with one device as server and client, it streams writes over one queue pair. uses counts the ports
+// ib_write_bw with one device as server and client, it streams writes, by default over one queue pair. uses counts the ports
 // that each GPU has served.
 func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, uses []int, b launch.DevicesBody) []launch.DeviceTest {
 	near := topo.ReadDevice(r.root, cmp.Or(rail.HCA.DataDirect, rail.HCA.PCI))
 	out := launch.DeviceTest{Test: launch.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: record.MemoryHost}
 	port := record.Device{Name: rail.HCA.Name, Port: rail.Port.Num, PCI: rail.HCA.PCI}
 	out.Devices = []record.Device{port}
+	qps := min(max(s.QPs, 1), maxStreamQPs)
+	if len(rail.Port.Links()) > 1 {
+		qps = 1 // the limits are for one member of a bond
+	}
 	test := func(t launch.DeviceTest, memory deviceMemory) (launch.DeviceTest, bool) {
 		runOnCPUs(near.CPUs, func() {
 			d, err := rdma.Open(rail, s)
@@ -120,7 +142,7 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 			if t.LineGBps = r.describePort(d).LineGBps; t.LineGBps != nil {
 				*t.LineGBps /= float64(len(rail.Port.Links())) // one queue pair uses one member of a bond
 			}
-			times, err := r.timeLoopback(d, b, memory)
+			times, err := r.timeLoopback(d, b, qps, memory)
 			if err = errors.Join(err, d.Close()); err != nil {
 				t.Error = err.Error()
 				return
@@ -142,7 +164,7 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 	out.Memory, out.Notes = "cuda", []string{"in the memory of " + mem.String()}
 	out.Devices = []record.Device{port, deviceOf(mem)}
 	device, _ := test(out, func(d *rdma.Device) (*rdma.Region, func() error, error) {
-		return node.RegisterGPU(d, mem.Ordinal, pairMemory(b.Bytes))
+		return node.RegisterGPU(d, mem.Ordinal, int64(qps)*pairMemory(b.Bytes))
 	})
 	return []launch.DeviceTest{host, device}
 }
@@ -166,11 +188,11 @@ func pairMemory(bytes int) int64 { return 2 * ((int64(bytes) + 4095) &^ 4095) }
 type deviceMemory func(*rdma.Device) (*rdma.Region, func() error, error)
 
 // timeLoopback connects a port to itself and times RDMA writes.
-func (r *runner) timeLoopback(d *rdma.Device, b launch.DevicesBody, memory deviceMemory) (times launch.PairTimes, err error) {
+func (r *runner) timeLoopback(d *rdma.Device, b launch.DevicesBody, qps int, memory deviceMemory) (times launch.PairTimes, err error) {
 	abort := &collectives.Abort{} // stops the server if the client fails
 	var ends [2]*rdma.Pair
 	for i := range ends {
-		cfg := rdma.PairConfig{Rank: i, Peer: 1 - i, MaxSize: b.Bytes, Abort: abort}
+		cfg := rdma.PairConfig{Rank: i, Peer: 1 - i, QPs: qps, MaxSize: b.Bytes, Abort: abort}
 		if memory != nil {
 			var free func() error
 			if cfg.Memory, free, err = memory(d); err != nil {

@@ -215,7 +215,7 @@ func TestLoopbackFreesTheMemoryOfBothEnds(t *testing.T) {
 	}
 	const bytes = 16 << 10
 	r, freed := twoPortNodes(t, "host", 1).runners[0], 0
-	times, err := r.timeLoopback(r.opened.get()[0][0], launch.DevicesBody{Bytes: bytes, Seconds: 1e-9},
+	times, err := r.timeLoopback(r.opened.get()[0][0], launch.DevicesBody{Bytes: bytes, Seconds: 1e-9}, 1,
 		func(d *rdma.Device) (*rdma.Region, func() error, error) {
 			region, free, err := node.RegisterGPU(d, 0, 2*bytes)
 			return region, func() error { freed++; return free() }, err

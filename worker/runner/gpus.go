@@ -39,6 +39,11 @@ func (r *runner) findGPUs() launch.GPUs {
 			before += n.Ranks
 		}
 	}
+	return r.assignGPUs(d, all, before)
+}
+
+// assignGPUs gives the local ranks the GPUs from index before on.
+func (r *runner) assignGPUs(d *gpu.Driver, all []gpu.Info, before int) launch.GPUs {
 	r.gpus = gpuState{driver: d, exchange: gpu.NewExchange(r.slotsFor(len(r.ranks)-1).Bytes, r.abort)}
 	runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), len(r.ranks)+2)) // a rank that waits for a GPU keeps its P
 	var reply launch.GPUs
@@ -50,7 +55,9 @@ func (r *runner) findGPUs() launch.GPUs {
 		}
 		r.gpus.own, reply.Own = append(r.gpus.own, g), append(reply.Own, g.String())
 		reply.IDs, reply.Models = append(reply.IDs, g.UUID), append(reply.Models, g.Name)
+		reply.Memory = append(reply.Memory, g.Memory)
 	}
+	var err error
 	reply.Islands, reply.Notes, err = r.findIslands()
 	if err != nil {
 		return launch.GPUs{None: err.Error()}

@@ -352,6 +352,7 @@ func TestGPUsOfEachRank(t *testing.T) {
 		want := launch.GPUs{Islands: c.islands, Notes: got.Notes}
 		for rank, i := range c.ordinals {
 			want.Own, want.IDs, want.Models = append(want.Own, all[i].String()), append(want.IDs, all[i].UUID), append(want.Models, "V100")
+			want.Memory = append(want.Memory, 256<<20)
 			expectWhole(t, "CPUs near the GPU", r.ranks[rank].place.CPUs, []int{i})
 		}
 		expectWhole(t, c.rule, got, want)

@@ -20,22 +20,36 @@ func (r *runner) openPair(b launch.PairBody) (any, error) {
 	var reply launch.PairReply
 	return &reply, r.onRanks(r.ranks[:1], func(k *rank) (err error) {
 		q := &k.queues
-		if q.pair != nil {
-			if err := q.pair.Close(); err != nil {
+		if err := k.closePair(); err != nil || b.Peer < 0 {
+			return err
+		}
+		cfg := rdma.PairConfig{Rank: k.global, Peer: b.Peer, QPs: b.QPs, Depth: b.Depth, MaxSize: b.MaxSize, MTU: b.MTU, Abort: r.abort}
+		if b.GPU {
+			if q.pairGPU, err = k.allocPairBuffers(r, b); err != nil {
 				return err
 			}
-			q.pair = nil
+			cfg.Memory, reply.Registration = q.pairGPU.region, q.pairGPU.region.How
+			reply.TooFar = r.readTopology().whyTooFar(r.gpus.own[0], q.devices[0].Rail.HCA.Name)
 		}
-		if b.Peer < 0 {
-			return nil
-		}
-		q.pair, err = rdma.NewPair(q.devices[0], rdma.PairConfig{Rank: k.global, Peer: b.Peer, QPs: b.QPs,
-			Depth: b.Depth, MaxSize: b.MaxSize, Abort: r.abort})
+		q.pair, err = rdma.NewPair(q.devices[0], cfg)
 		if err == nil {
 			reply.Hello = q.pair.Hello()
 		}
 		return err
 	})
+}
+
+// closePair releases the rank's end of a link test, if it has one.
+func (k *rank) closePair() (err error) {
+	q := &k.queues
+	if q.pair != nil {
+		err = q.pair.Close()
+	}
+	if q.pairGPU != nil && err == nil {
+		err = k.gpuCtx.Free(q.pairGPU.memory)
+	}
+	q.pair, q.pairGPU = nil, nil
+	return err
 }
 
 // joinPair connects this node's end to the peer's.
@@ -67,6 +81,9 @@ func (r *runner) testPair(b launch.PairTest) (any, error) {
 	}
 	var reply launch.PairTimes
 	err = r.onRanks(r.ranks[:1], func(k *rank) (err error) {
+		if err := k.fillPair(t); err != nil {
+			return err
+		}
 		switch p := k.queues.pair; {
 		case p == nil:
 		case !b.First:
@@ -75,6 +92,9 @@ func (r *runner) testPair(b launch.PairTest) (any, error) {
 			if reply, err = timePair(p, t, b.Count, b.Seconds); err == nil {
 				err = p.End()
 			}
+		}
+		if err == nil {
+			reply.Wrong, err = k.checkPair(t)
 		}
 		return err
 	})

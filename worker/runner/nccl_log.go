@@ -11,9 +11,11 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
+	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/worker/node"
 )
 
 // ncclLog is NCCL's debug log (NCCL_DEBUG_FILE). It is a memfd, so nothing is left behind if the process is killed.
@@ -27,6 +29,7 @@ type ncclLog struct {
 	joined  int64 // offset at which the ranks joined their communicators
 	began   int64 // offset at which the case began
 	env     map[string]string
+	sockets nccllog.SocketDevices // nil until it is read
 	muting
 
 	stopCopying func() // nil unless the log is copied to standard error
@@ -136,6 +139,25 @@ func (l *ncclLog) effectiveSettings() map[string]string {
 	}
 	maps.Copy(effective, nccllog.Tuning(part(l.began)))
 	return effective
+}
+
+// socketInterfaces returns the interfaces that carry the channels in a result of effectiveSettings. NCCL chooses them
+// itself, so they need not be those of busbw's own sockets.
+func (l *ncclLog) socketInterfaces(root fs.FS, effective map[string]string) launch.Interfaces {
+	transports := effective[record.NCCLTransports]
+	if l.sockets == nil && transports != "" {
+		l.sockets = nccllog.ReadSocketDevices(io.NewSectionReader(l.file, 0, maxLogBytes))
+	}
+	names := l.sockets.UsedBy(transports)
+	used := launch.Interfaces{Names: strings.Join(names, ",")}
+	for _, name := range names {
+		rate := node.LineRate(root, name)
+		if rate == nil {
+			return launch.Interfaces{}
+		}
+		used.LineGBps += *rate
+	}
+	return used
 }
 
 // recentWarnings returns NCCL's latest warnings that are not already in text, or "". NCCL's own error string holds

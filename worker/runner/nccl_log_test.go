@@ -143,3 +143,20 @@ func TestLimitsOfConfFileNotes(t *testing.T) {
 		expectWhole(t, c.rule, len(confFileNotes(fstest.MapFS{c.file: {Data: []byte(c.text)}}, c.home, c.version)), c.want)
 	}
 }
+
+func TestInterfacesOfNCCLSockets(t *testing.T) {
+	root := fstest.MapFS{"sys/class/net/eno1/speed": {Data: []byte("1000\n")}, "sys/class/net/ens2/speed": {Data: []byte("25000\n")}}
+	var l ncclLog
+	write := memoryNCCLLog(t, &l)
+	write(ncclInfoPrefix + "NET/Socket : Using [0]eno1:192.0.2.1<0> [1]ens2:fe80::1%ens2<0> [2]virbr0:192.0.2.65<0>\n")
+	l.joined = l.size() // later communicators do not repeat the list
+	for channels, want := range map[string]launch.Interfaces{
+		"NET/Socket/1 × 2, NET/Socket/1/Shared × 2": {Names: "ens2", LineGBps: 3.125},
+		"NET/Socket/0 × 2, NET/Socket/1 × 2":        {Names: "eno1,ens2", LineGBps: 3.25},
+		"NET/Socket/0 × 2, NET/Socket/2 × 2":        {},
+		"NET/Socket/0 × 2, NET/Socket/3 × 2":        {},
+		"NET/IB/0 × 2":                              {},
+	} {
+		expectKnown(t, channels, l.socketInterfaces(root, map[string]string{"nccl channels": channels}), want)
+	}
+}

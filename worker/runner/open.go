@@ -51,6 +51,8 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 	}
 	if b.GPUs {
 		reply.GPUs = r.findGPUs()
+	} else if b.LinkGPU != nil {
+		reply.GPUs = r.findLinkGPU(*b.LinkGPU, b.Rails)
 	}
 	reply.Files, reply.Inventory, reply.CPUQuota = r.spec.Files, r.inventory(), host.CPUQuota(r.root)
 	reply.RDMA, err = r.openRails(b.Rails, b.MaxPorts)

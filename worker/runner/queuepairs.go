@@ -20,11 +20,12 @@ import (
 type rdmaState struct {
 	devices []*rdma.Device // one per port
 	connections
-	old   connections  // the previous ones, kept until all nodes have replaced theirs
-	peers []int        // the link's peers
-	pair  *rdma.Pair   // for link tests
-	trial *rdma.Bundle // see tryQueuePairs
-	gdr   gdrState
+	old     connections  // the previous ones, kept until all nodes have replaced theirs
+	peers   []int        // the link's peers
+	pair    *rdma.Pair   // for link tests
+	pairGPU *pairBuffers // nil if pair uses host memory
+	trial   *rdma.Bundle // see tryQueuePairs
+	gdr     gdrState
 }
 
 // connections holds a rank's queue pairs to its peers.

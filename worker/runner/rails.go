@@ -87,7 +87,8 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 		cause := err
 		reply, err = r.openRails(nil, 1)
 		if err == nil && reply.None == "" {
-			reply.Notes = append(reply.Notes, "each rank uses only one RDMA port: "+cause.Error())
+			reply.OnePort = "each rank uses only one RDMA port: " + cause.Error()
+			reply.Notes = append(reply.Notes, reply.OnePort)
 		}
 		return reply, err
 	}

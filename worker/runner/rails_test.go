@@ -218,6 +218,7 @@ func TestWhenMissingRDMAIsNoFault(t *testing.T) {
 	hidden := portsOnSwitches(0)
 	hidden[0].Hidden = true
 	root := switchedMachine(t, 0, hidden)
+	withoutUverbs := fstest.MapFS{"sys/class/infiniband/mlx5_0/ports/1/state": {Data: []byte("4: ACTIVE")}}
 	for _, c := range []struct {
 		rule  string
 		nodes []int
@@ -226,10 +227,11 @@ func TestWhenMissingRDMAIsNoFault(t *testing.T) {
 		want  string // here, absent
 	}{
 		{"no device", []int{1, 1}, fstest.MapFS{}, ncclenv.Config{}, "false true"},
-		{"no device file", []int{1, 1}, root, ncclenv.Config{}, "true false"},
+		{"no device file", []int{1, 1}, root, ncclenv.Config{}, "true true"},
+		{"no ib_uverbs", []int{1, 1}, withoutUverbs, ncclenv.Config{}, "true false"},
 		{"disabled", []int{1, 1}, root, ncclenv.Config{IB: ncclenv.IB{Disable: true}}, "true true"},
 		{"one node does not look", []int{2}, root, ncclenv.Config{}, "false false"},
-		{"except without SHM", []int{2}, root, ncclenv.Config{SHMDisable: true}, "true false"},
+		{"except without SHM", []int{2}, root, ncclenv.Config{SHMDisable: true}, "true true"},
 	} {
 		got, err := (&runner{spec: testSpec(nil, c.nodes...), root: c.root, env: c.env}).openRails(nil, 0)
 		expectPrinted(t, c.rule, c.want+" true <nil>", got.Here, got.Absent, got.None != "", err)

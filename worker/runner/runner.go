@@ -71,7 +71,7 @@ type runner struct {
 	onNCCL       atomic.Bool              // the current case runs on NCCL
 	heartbeats   sync.WaitGroup
 	opened       openDevices
-	commandStart atomic.Pointer[time.Time]            // nil between commands
+	commandStart atomic.Pointer[time.Time]            // of the latest command
 	retransmits  atomic.Pointer[[]launch.Retransmits] // for the next heartbeat
 	caches       cachePolicy
 	allocated    uint64 // total bytes allocated at the last garbage collection
@@ -126,8 +126,8 @@ func Run(version string, in io.Reader, out io.Writer) error {
 		}
 		r.commandStart.Store(new(time.Now()))
 		body, err := r.dispatch(ctx, c)
-		r.commandStart.Store(nil)
-		if time.Since(checkedAt) > longCommand { // between commands, this disturbs no measurement
+		// Between commands, this disturbs no measurement. KindPorts ends a case, whose connections the next may close.
+		if since := time.Since(checkedAt); since > longCommand || c.Kind == launch.KindPorts && since > launch.AliveInterval {
 			again := tcpRetransmits()
 			r.retransmits.Store(&again)
 			checkedAt = time.Now()
@@ -210,6 +210,7 @@ func (r *runner) stop() {
 	r.abort.Set(errLaunchEnded) // so that links stop waiting for peers
 	r.stopChildren()
 	r.endStreams()
+	r.endGPUPair()
 	r.stopGPUBurn()
 	r.endNCCL()
 	r.useAllPorts() // so that all are closed
@@ -336,7 +337,7 @@ func (r *runner) answer(seq uint64, body any, err error) {
 }
 
 // longCommand is how long a command runs before heartbeats sample TCP retransmits. Normal measurements are shorter,
-// and so are not disturbed.
+// and so are not disturbed. The wait for the next command counts too: a sender is done once the kernel has its data.
 const longCommand = 5 * time.Second
 
 // sendHeartbeats periodically reports that this process is alive, with the progress of its slowest rank.

@@ -77,12 +77,13 @@ func (r *runner) hasNVIDIAModule() bool {
 	return err == nil
 }
 
-// lacksRDMA reports whether a node has no device that could carry data, whatever its drivers and cables.
+// lacksRDMA reports whether a node has no device that could carry data, whatever its drivers and cables. Those of a
+// container's host do not count.
 func (r *runner) lacksRDMA(hcas []rdma.HCA) bool {
 	if len(hcas) == 0 {
-		return len(topo.RDMACards(r.root)) == 0
+		return !topo.HasBareNIC(r.root)
 	}
-	return !slices.ContainsFunc(hcas, func(h rdma.HCA) bool { return !h.Switches })
+	return !slices.ContainsFunc(hcas, func(h rdma.HCA) bool { return !h.Switches && !h.Withheld })
 }
 
 // loadedLibraries returns the file names of the drivers' libraries in this process, which end with their versions.

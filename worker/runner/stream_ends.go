@@ -111,7 +111,7 @@ func (r *runner) openStreams(b launch.StreamOpenBody) (any, error) {
 			return err
 		}
 		hello.Latency = e.latency.Hello()
-		err = k.openStream(r, port, b.GPU)
+		err = k.openStream(r, port, b.GPU, max(b.MinQPs, r.env.IB.QPs, 1))
 		switch {
 		case err == nil:
 			hello.Stream = e.stream.Hello()
@@ -127,9 +127,9 @@ func (r *runner) openStreams(b launch.StreamOpenBody) (any, error) {
 }
 
 // openStream allocates the buffers of the rank's end, and fills the message that it sends.
-func (k *rank) openStream(r *runner, port *rdma.Device, inGPU bool) (err error) {
+func (k *rank) openStream(r *runner, port *rdma.Device, inGPU bool, qps int) (err error) {
 	e := k.end
-	cfg := rdma.PairConfig{Rank: k.global, Peer: e.peer, QPs: min(max(r.env.IB.QPs, 1), maxStreamQPs), MaxSize: e.bytes, Abort: e.abort}
+	cfg := rdma.PairConfig{Rank: k.global, Peer: e.peer, QPs: min(qps, maxStreamQPs), MaxSize: e.bytes, Abort: e.abort}
 	if !inGPU {
 		if e.stream, err = rdma.NewPair(port, cfg); err != nil {
 			return err

@@ -1,7 +1,9 @@
 package topo
 
 import (
+	"cmp"
 	"io/fs"
+	"math"
 	"slices"
 	"strings"
 
@@ -59,28 +61,32 @@ func SetRoles(t *record.Topology, root fs.FS, list string) {
 			n.Role = record.RoleStandIn
 		}
 		if !guest { // a hypervisor invents its links
-			n.PathGbps = pathGbps(root, PhysicalFunction(root, h.PCI), t.GPUs)
+			n.PathGbps, n.TrainedDown = pathGbps(root, PhysicalFunction(root, h.PCI), t.GPUs)
 		}
 		setPorts(n, h)
 	}
 }
 
 // pathGbps returns the raw rate of the slowest PCIe link from a NIC to its nearest GPU, or 0 if it is unknown. The
-// GPU's link counts with its maximum, because an idle GPU slows it down.
-func pathGbps(root fs.FS, address string, gpus []record.GPU) float64 {
+// GPU's link counts with its maximum, because an idle GPU slows it down. trainedDown reports whether the links are built for more.
+func pathGbps(root fs.FS, address string, gpus []record.GPU) (gbps float64, trainedDown bool) {
 	nic := ReadDevice(root, address)
 	bridges, gpuLink := nic.Bridges(), Link{}
+	narrowestSlot := math.Inf(1) // GB/s, of the cards on the NIC's switch
 	for _, g := range gpus {
 		gpu := ReadDevice(root, g.PCI)
 		if (judge.PCI{Kind: judge.GPU, Name: g.Name, C2C: g.C2C != nil && *g.C2C}).OnC2C() {
 			if hasDataDirect(root) {
-				return 0
+				return 0, false
 			}
-		} else if up, _ := judge.BridgesBetween(nic.Bridges(), gpu.Bridges()); len(up) <= len(bridges) {
+		} else if up, down := judge.BridgesBetween(nic.Bridges(), gpu.Bridges()); len(up) <= len(bridges) {
 			bridges, gpuLink = up, gpu.Max
+			if sharesSwitch := len(up) < len(nic.Bridges()); sharesSwitch && hardware.GPUOf(g.Name).IsCard() {
+				narrowestSlot = min(narrowestSlot, cmp.Or(builtGBps(root, gpu, down), narrowestSlot))
+			}
 		}
 	}
-	slowest := nic.Now.GBps()
+	slowest := min(nic.Now.GBps(), narrowestSlot)
 	links := []Link{gpuLink}
 	for _, b := range bridges {
 		links = append(links, ReadDevice(root, b).Now)
@@ -90,7 +96,8 @@ func pathGbps(root fs.FS, address string, gpus []record.GPU) float64 {
 			slowest = min(slowest, l.GBps())
 		}
 	}
-	return 8 * slowest
+	isLimitedByGPU := slowest == gpuLink.GBps() || slowest == narrowestSlot
+	return 8 * slowest, slowest > 0 && !isLimitedByGPU && slowest < builtGBps(root, nic, bridges)
 }
 
 func hasDataDirect(root fs.FS) bool {

@@ -164,6 +164,13 @@ func (m *Machine) sortBareNICs(root fs.FS, all []rdma.HCA) {
 	}
 }
 
+// HasBareNIC reports whether a machine that lists no RDMA device has an RDMA NIC, other than those of a guest or another namespace.
+func HasBareNIC(root fs.FS) bool {
+	var m Machine
+	m.sortBareNICs(root, nil)
+	return len(m.BareNICs) > 0
+}
+
 // hasUnlistedDevice reports whether a NIC has an RDMA device that this process cannot list. Its directory is empty in
 // other RDMA namespaces.
 func hasUnlistedDevice(root fs.FS, address string) bool {

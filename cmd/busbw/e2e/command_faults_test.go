@@ -27,6 +27,7 @@ type faultCluster struct {
 	dir     string
 	join    []string
 	workers map[string]*exec.Cmd
+	place   func(*exec.Cmd) // optional; moves a command into a network namespace
 }
 
 func newFaultCluster(t *testing.T, nodes int) *faultCluster {
@@ -83,6 +84,9 @@ func (c *faultCluster) startAlone(args string) process {
 	}
 	defer log.Close()
 	cmd.Dir, cmd.Stdout, cmd.Stderr = c.dir, log, log
+	if c.place != nil {
+		c.place(cmd)
+	}
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
 	}
@@ -211,6 +215,9 @@ func TestCommandFaults(t *testing.T) {
 		nodes int
 		run   func(*faultCluster)
 	}{
+		{"worker died earlier", 3, workerDiedEarlier},
+		{"owner suspended and killed", 3, ownerSuspendedAndKilled},
+		{"re-test beside another command", 6, retestBesideAnotherCommand},
 		{"sweep, second resume", 2, sweepResumedTwice},
 		{"sweep, worker killed", 2, func(c *faultCluster) { sweepLosesWorker(c, syscall.SIGKILL) }},
 		{"sweep, worker ended", 2, func(c *faultCluster) { sweepLosesWorker(c, syscall.SIGTERM) }},

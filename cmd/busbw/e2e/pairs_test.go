@@ -30,13 +30,13 @@ func TestPairs(t *testing.T) {
 		if err := json.Unmarshal([]byte(text), &d); err != nil {
 			t.Fatal(err)
 		}
-		// 3 pairs, 2 rails, 2 directions and both at once.
-		if len(d.Nodes) != 3 || len(d.Pairs) < 18 {
-			t.Errorf("%d nodes, %d values; want 3, 18 or more", len(d.Nodes), len(d.Pairs))
+		// 3 pairs on one interface, 2 directions and both at once.
+		if len(d.Nodes) != 3 || len(d.Pairs) < 9 {
+			t.Errorf("%d nodes, %d values; want 3, 9 or more", len(d.Nodes), len(d.Pairs))
 		}
 		for _, p := range d.Pairs {
-			if p.GBps <= 0 {
-				t.Errorf("a pair of %g GB/s", p.GBps)
+			if p.GBps <= 0 || p.Rail != 0 {
+				t.Errorf("a pair of %g GB/s on rail %d", p.GBps, p.Rail)
 			}
 		}
 	}

@@ -15,7 +15,8 @@ import (
 // maxLosses is the number of losses that the conclusion states. It counts the others.
 const maxLosses = 3
 
-// Conclude summarizes the comparison, beginning with the largest loss. Only wrong or impossible data makes it fail.
+// Conclude summarizes the comparison, beginning with a new failure, or else the largest loss.
+// Only wrong or impossible data makes it fail.
 func (c *Comparison) Conclude() conclusion.Conclusion {
 	judged := byChange(c.rows)
 	losses := sliceutil.Filter(judged, func(r row) bool { return r.change() < -c.margin })
@@ -24,13 +25,14 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		Change: c.changedItems(), Note: "each acceptance is one sample, so no change is known to be significant",
 	}
 	c.addUnjudged(&out)
-	if len(losses) > 0 {
+	out.Nodes, out.Next = c.setback()
+	if len(losses) > 0 && out.Next == "" {
 		out.Next = "repeat the acceptance: a loss that appears again is unlikely to be noise"
 	}
 	switch {
 	case out.Data != "":
 		out.Verdict = record.Fail
-	case len(losses) > 0 || slices.ContainsFunc(c.moves, move.isForTheWorse) || c.noLongerPasses():
+	case len(losses) > 0 || out.Nodes != "":
 		out.Verdict = record.Warn
 	case len(judged) == 0 || out.Unjudged != "":
 		out.Verdict = record.Unknown

@@ -86,6 +86,9 @@ func (s *Side) pairTests() string {
 		return ""
 	}
 	text := textfmt.Size(pairs.MessageBytes(tests)) + " in " + cmp.Or(kind.Memory, record.MemoryHost) + " memory"
+	if kind.OneRankPerPort {
+		text += ", one rank per port at a time"
+	}
 	if kind.Streamed {
 		return text + ", as RDMA writes"
 	}

@@ -41,11 +41,12 @@ func (s *Side) cell(node, column int) *record.NodeCell {
 	return s.Report.Details.NodeTable.Rows[node].Cells[column]
 }
 
-// list puts a collective on the screen.
+// list puts a collective on the screen, as release 0.8 stored it.
 func (s *Side) list(limit, heading string, gbps float64) {
 	s.Report.Details.Collectives = append(s.Report.Details.Collectives, record.ClusterResult{
 		NodeTest: record.NodeTest{Name: limit, Heading: heading, Unit: "GB/s"}, NodeCell: record.NodeCell{Value: gbps, Verdict: record.Pass},
 	})
+	s.Report.Details.UpgradeTests()
 }
 
 // measure stores an all_reduce over two nodes on NCCL.
@@ -255,5 +256,18 @@ func TestFiveHundredNodesFitTwoScreens(t *testing.T) {
 	}
 	if screen := written(t, c, "table"); strings.Count(screen, "\n") > 48 || strings.Count(screen, "differs:") != 1 {
 		t.Errorf("%d lines:\n%s", strings.Count(screen, "\n"), screen)
+	}
+}
+
+func TestCollectivesAreJoinedWhateverTheirHeadings(t *testing.T) {
+	for _, nodes := range []int{8, 7} {
+		a, b := passed("a", 0, 3), passed("b", 0, 3)
+		a.list("x", "all_gather 8 GiB, 8 nodes, network", 400)
+		b.list("x", "reworded", 300)
+		listed := &b.Report.Details.Collectives[0]
+		listed.Collective = record.CollectiveTest{Op: "all_gather", Size: "8 GiB", Nodes: nodes, Conditions: "network"}
+		if got := byChange(Compare(a, b, 0.02).rows)[0].change(); got != -0.25 {
+			t.Errorf("on %d nodes, the largest loss is %g, want -0.25", nodes, got)
+		}
 	}
 }

@@ -3,6 +3,7 @@ package diff
 import (
 	"cmp"
 	"slices"
+	"strconv"
 
 	"busbw/coordinator/accept"
 	"busbw/reports/record"
@@ -13,11 +14,17 @@ import (
 
 // A test identifies a row of an acceptance's screen.
 type test struct {
-	heading string
-	network bool // it is measured between nodes
+	heading    string
+	network    bool // it is measured between nodes
+	collective record.CollectiveTest
 }
 
-func testOf(t *record.NodeTest) test { return test{cmp.Or(t.Heading, t.Name), t.Network} }
+func testOf(t *record.NodeTest) test {
+	if c := t.Collective; c.Nodes > 0 {
+		return test{heading: collectiveHeading(c, strconv.Itoa(c.Nodes)), network: t.Network, collective: c}
+	}
+	return test{heading: cmp.Or(t.Heading, t.Name), network: t.Network}
+}
 
 // A row is the worst result of one test on each side.
 type row struct {
@@ -107,7 +114,7 @@ func (c *Comparison) showsLargerLoss(r row, other float64) bool {
 
 // medianRow returns the median node of a row's test. If a faulty node was repaired, the worst result hides a loss on all others.
 func (c *Comparison) medianRow(worst row) row {
-	median := row{test: test{worst.heading + ", median node", worst.network}, unit: worst.unit, atMost: worst.atMost}
+	median := row{test: test{heading: worst.heading + ", median node", network: worst.network}, unit: worst.unit, atMost: worst.atMost}
 	for side := range c.sides {
 		if values := columnValues(c.sides[side].Report.Details.NodeTable, worst.test); len(values) > 0 {
 			median.cells[side].Value = stats.Median(values)

@@ -125,7 +125,7 @@ func (r row) texts() []string {
 			verdicts[side] = cell.Verdict
 		}
 	}
-	return []string{textfmt.SanitizeText(r.heading), r.value(0), r.value(1), change, verdictsText(verdicts)}
+	return []string{textfmt.SanitizeText(r.heading), r.value(0), r.value(1), change, verdictsText(verdicts, r.has(1))}
 }
 
 // value returns one side's result with its unit.
@@ -136,9 +136,12 @@ func (r row) value(side int) string {
 	return textfmt.PreciseRate(r.cells[side].Value) + " " + textfmt.SanitizeCell(r.unit)
 }
 
-// verdictsText returns the verdicts that the acceptances gave a row: one word, unless they disagree.
-func verdictsText(verdicts [2]record.Verdict) string {
+// verdictsText returns the verdicts that the acceptances gave a row: one word, unless they disagree, or the variant has no result.
+func verdictsText(verdicts [2]record.Verdict, variantHasResult bool) string {
 	a, b := textfmt.SanitizeCell(string(verdicts[0])), textfmt.SanitizeCell(string(verdicts[1]))
+	if !variantHasResult {
+		b = cmp.Or(b, textfmt.None)
+	}
 	if a == b || a == "" || b == "" {
 		return cmp.Or(a, b, textfmt.None)
 	}
@@ -155,7 +158,7 @@ func (c *Comparison) healthRows() (rows [][]string) {
 			change = notJudged
 		}
 		if a+b != "" {
-			verdicts := verdictsText([2]record.Verdict{before, after})
+			verdicts := verdictsText([2]record.Verdict{before, after}, b != "")
 			rows = append(rows, []string{name, cmp.Or(a, textfmt.None), cmp.Or(b, textfmt.None), change, verdicts})
 		}
 	}

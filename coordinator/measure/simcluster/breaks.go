@@ -198,6 +198,14 @@ func (t *timeline) checkProcesses(node int) []record.Finding {
 // Awake implements launch.Running.
 func (s *session) Awake() time.Duration { return time.Since(s.began) - s.outages }
 
+// Losses implements launch.Running.
+func (s *session) Losses() []launch.Loss {
+	if s.cluster.Losses == nil {
+		return nil
+	}
+	return s.cluster.Losses(s.nodes)
+}
+
 // countLoad adds a command that succeeded to the nodes' time under load: that of measurements beside the compute load.
 func (s *session) countLoad(kind string, took time.Duration) {
 	if s.cluster.Load == nil {

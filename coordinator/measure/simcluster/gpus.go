@@ -30,6 +30,11 @@ type GPUs struct {
 	Racks []int
 	// MNNVLEnable is the value of NCCL_MNNVL_ENABLE on the nodes, which that of a launch overrides.
 	MNNVLEnable string
+	// Detached lists trays that report their rack's domain, although NCCL finds no NVLink to them.
+	Detached []int
+	// Algorithm is NCCL's choice for all_reduce: Ring by default, Tree, NVLS or NVLSTree. Either of the last two stands for both,
+	// because NCCL has NVLS only within one domain, and NVLSTree only between several. It changes the log, but not the speed.
+	Algorithm string
 	// Network returns the network that NCCL chooses on a node. By default it is "IB", or without queue pairs "Libfabric".
 	Network func(node int) string
 	// NetworkBusbw is like Busbw, for groups that have no NVLink between their nodes. By default they are as fast as the others.
@@ -96,6 +101,7 @@ func (s *session) openNCCL(i int, b launch.NCCLBody) (launch.NCCLReply, time.Dur
 	}
 	if i == 0 {
 		s.cluster.GPUs.Communicators++
+		s.hasPeerChannels = false
 	}
 	return reply, ncclInitTime + time.Duration(len(b.Groups[0]))*ncclInitPerRank
 }

@@ -34,7 +34,7 @@ func TestEventsEndALaunch(t *testing.T) {
 	const at = 10 * time.Second
 	for _, c := range []struct {
 		event       Event
-		gone        []int // nil: the launch goes on
+		gone        []int // not those whose worker only lost its coordinator
 		lostContact bool
 		answer      int // workers that answer afterwards
 	}{
@@ -42,8 +42,8 @@ func TestEventsEndALaunch(t *testing.T) {
 		{Event{Kind: Restart, At: at, For: time.Millisecond, Nodes: []int{3}}, []int{3}, true, 3},
 		{Event{Kind: Partition, At: at, For: Forever, Nodes: []int{0}}, []int{0}, true, 3},
 		{Event{Kind: Partition, At: at, For: 3 * time.Second, Nodes: []int{0}}, nil, false, 4},
-		{Event{Kind: Partition, At: at, For: 17 * time.Second, Nodes: []int{0, 1, 2, 3}}, []int{0, 1, 2, 3}, true, 4},
-		{Event{Kind: Stall, At: at, For: 20 * time.Second}, []int{0, 1, 2, 3}, true, 4},
+		{Event{Kind: Partition, At: at, For: 17 * time.Second, Nodes: []int{0, 1, 2, 3}}, nil, true, 4},
+		{Event{Kind: Stall, At: at, For: 20 * time.Second}, nil, true, 4},
 		{Event{Kind: Stall, At: at, For: 8 * time.Second}, nil, false, 4},
 		{Event{Kind: Crash, At: at, For: Forever, Nodes: []int{2}}, []int{2}, false, 4},
 	} {

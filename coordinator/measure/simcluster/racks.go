@@ -68,12 +68,24 @@ func (s *session) hasClique(nodes []int) bool {
 	return (len(nodes) > 1 && enable != "0" || enable == "1") && !slices.ContainsFunc(nodes, isAlone)
 }
 
-// usesNetwork reports whether NCCL needs the network to connect some nodes.
-func (s *session) usesNetwork(nodes []int) bool {
-	g := s.cluster.GPUs
-	isInOtherRack := func(node int) bool { return g.rackOf(node) != g.rackOf(nodes[0]) }
-	return len(nodes) > 1 && (!s.hasClique(nodes) || slices.ContainsFunc(nodes, isInOtherRack))
+// domainsOf returns the number of NVLink domains that NCCL finds among some nodes.
+func (s *session) domainsOf(nodes []int) int {
+	if !s.hasClique(nodes) {
+		return len(nodes)
+	}
+	racks, detached := map[int]bool{}, 0
+	for _, node := range nodes {
+		if slices.Contains(s.cluster.GPUs.Detached, node) {
+			detached++
+		} else {
+			racks[s.cluster.GPUs.rackOf(node)] = true
+		}
+	}
+	return len(racks) + detached
 }
+
+// usesNetwork reports whether NCCL needs the network to connect some nodes.
+func (s *session) usesNetwork(nodes []int) bool { return s.domainsOf(nodes) > 1 }
 
 // isOffPorts reports whether a group of the current case runs on NCCL between nodes, over NVLink or sockets.
 func (s *session) isOffPorts(group []int) bool {
@@ -110,28 +122,23 @@ func (s *session) failOnMixedNetworks(kind string) error {
 	return nil
 }
 
-// ncclLog returns what NCCL has logged on the launch's node i, as a runner reports it. With a clique, all channels between
-// processes are P2P/MNNVL, also those within a node (src/transport/p2p.cc).
+// ncclLog returns what NCCL has logged on the launch's node i, as a runner reports it.
 func (s *session) ncclLog(i int) map[string]string {
 	nodes := s.groupOfNode[s.nodes[i]]
 	if s.current.NCCL == nil || nodes == nil {
 		return nil
 	}
-	network := s.cluster.GPUs.networkOf(s.nodes[i])
-	var channels []string
-	switch {
-	case s.usesNetwork(nodes) && network == Sockets:
-		channels = append(channels, "NET/Socket/0 × 4")
-	case s.usesNetwork(nodes):
-		channels = append(channels, "NET/"+network+"/0/GDRDMA × 4")
+	c := Communicator{Ranks: len(nodes) * s.cluster.Ranks, Domains: s.domainsOf(nodes), MNNVL: s.hasClique(nodes),
+		Network: s.cluster.GPUs.networkOf(s.nodes[i]), Multicast: s.isMulticast(), PeerChannels: s.hasPeerChannels}
+	if s.current.Scope == launch.PairScope {
+		c.Ranks = len(nodes)
 	}
-	switch isPair := s.current.Scope == launch.PairScope; {
-	case s.hasClique(nodes) && (!isPair || !s.usesNetwork(nodes)):
-		channels = append(channels, "P2P/MNNVL × 32")
-	case !isPair && s.cluster.Ranks > 1:
-		channels = append(channels, "P2P/CUMEM × 32")
-	}
-	return map[string]string{"nccl network": network, record.NCCLTransports: strings.Join(channels, ", ")}
+	return c.Log()
+}
+
+// isMulticast reports whether the current case runs on NVLS or NVLSTree.
+func (s *session) isMulticast() bool {
+	return strings.HasPrefix(s.cluster.GPUs.Algorithm, "NVLS") && s.current.Op == "all_reduce" && s.current.Scope != launch.PairScope
 }
 
 // noteGroups records the nodes of the groups of a case on NCCL.
@@ -140,6 +147,7 @@ func (s *session) noteGroups(groups [][]int) {
 	if s.current.NCCL == nil {
 		return
 	}
+	s.hasPeerChannels = s.hasPeerChannels || !s.isMulticast()
 	for _, group := range groups {
 		nodes := s.nodesOf(group)
 		for _, node := range nodes {

@@ -67,6 +67,8 @@ type Cluster struct {
 	SlowParts map[Part]float64
 	// DownPorts have no link. Their ranks share the next port of the node.
 	DownPorts []Port
+	// PortOf returns the port that a rank uses. Streams on one port divide its rate. By default each rank has its own.
+	PortOf func(node, rank int) int
 	// Bandwidth returns the GB/s from one node to another on a rail.
 	Bandwidth func(from, to, rail int) float64
 	// Loopback returns the GB/s of a port that sends to itself.
@@ -86,6 +88,8 @@ type Cluster struct {
 	Fail func(Command) error
 	// EditReply can replace a node's reply to a command.
 	EditReply func(c Command, node int, reply any) any
+	// Losses returns the packet loss of a launch on some nodes; it may be nil.
+	Losses func(nodes []int) []launch.Loss
 
 	// Done is called after each command that succeeded, with the numbers of the launch's nodes.
 	Done func(c Command, nodes []int)
@@ -210,6 +214,12 @@ func (c *Cluster) CheckNodes(
 	return found, ctx.Err()
 }
 
+// Reserve does nothing: a simulated cluster has only one command.
+func (c *Cluster) Reserve(context.Context, []cluster.Member) error { return nil }
+
+// LostHosts returns none: a simulated cluster begins with its command.
+func (c *Cluster) LostHosts() []string { return nil }
+
 // HoldDrivers does nothing: simulated counters never restart.
 func (c *Cluster) HoldDrivers(context.Context, []cluster.Member) {}
 
@@ -269,7 +279,8 @@ type session struct {
 	burning  bool          // the compute load has started
 	lastKind string
 
-	groupOfNode map[int][]int // see noteGroups
+	groupOfNode     map[int][]int // see noteGroups
+	hasPeerChannels bool          // the communicators have run something other than NVLS and NVLSTree
 }
 
 func (s *session) Close() error {
@@ -375,10 +386,11 @@ func portName(rail int) string { return fmt.Sprintf("mlx5_%d:1", rail) }
 func (s *session) open(i int) launch.OpenReply {
 	rails := make([]launch.Rail, s.cluster.Ranks)
 	for r := range rails {
-		used := s.cluster.substitute(Port{s.nodes[i], r}).Rail
+		own := s.portOf(i*s.cluster.Ranks + r)
+		used := s.cluster.substitute(own).Rail
 		rails[r] = launch.Rail{Name: portName(used), Address: "LID 1", Layer: "InfiniBand", MTU: 4096, LineGBps: new(50.0)}
-		if used != r {
-			rails[r].Replaces = portName(r)
+		if used != own.Rail {
+			rails[r].Replaces = portName(own.Rail)
 		}
 	}
 	reply := launch.OpenReply{
@@ -430,7 +442,11 @@ func (s *session) setCase(b launch.CaseBody) error {
 
 // portOf returns the port of a rank of the launch.
 func (s *session) portOf(rank int) Port {
-	return Port{Node: s.nodes[rank/s.cluster.Ranks], Rail: rank % s.cluster.Ranks}
+	p := Port{Node: s.nodes[rank/s.cluster.Ranks], Rail: rank % s.cluster.Ranks}
+	if s.cluster.PortOf != nil {
+		p.Rail = s.cluster.PortOf(p.Node, p.Rail)
+	}
+	return p
 }
 
 // portRate returns the GB/s that a port reaches at the moment.

@@ -86,6 +86,7 @@ func (s *session) streamTime(i, rail int) float64 {
 	if s.streams.tests[i].Both {
 		rate = min(rate, s.streamRate(to, from))
 	}
+	rate /= float64(max(s.streamsOnPort(group[0]), s.streamsOnPort(group[1])))
 	if c := s.cluster; ends.GPU {
 		rate = min(rate, LineRate*c.share(GPUSlot, from.Node, rail), LineRate*c.share(GPUSlot, to.Node, rail))
 	}
@@ -98,4 +99,15 @@ func (s *session) streamRate(from, to Port) float64 {
 		return s.cluster.Bandwidth(from.Node, to.Node, from.Rail)
 	}
 	return min(s.cluster.portRate(from), s.cluster.portRate(to))
+}
+
+// streamsOnPort counts the streams on the port of a rank of the launch.
+func (s *session) streamsOnPort(rank int) (n int) {
+	i := rank / s.cluster.Ranks
+	for local, peer := range s.streams.ends[i].Peers {
+		if peer >= 0 && s.portOf(i*s.cluster.Ranks+local) == s.portOf(rank) {
+			n++
+		}
+	}
+	return n
 }

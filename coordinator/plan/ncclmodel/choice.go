@@ -24,10 +24,14 @@ type candidate struct {
 func (j *job) choose(op collectives.Op, candidates []candidate, bytes int64) *candidate {
 	log2Bytes := bits.Len64(uint64(bytes)) - 1
 	best, least := 0, math.Inf(1)
+	const large = 4 << 20
+	isGiven := j.OnTwo != 0 && j.domains == 2 && op == collectives.AllReduce && bytes >= large
 	for i := range candidates {
 		c := &candidates[i]
 		latency, gbps := c.latency, c.gbps
 		switch {
+		case isGiven && (c.Algorithm == Ring) != (j.OnTwo == RingOnTwo):
+			continue
 		case c.Algorithm == Tree, c.Algorithm == NVLSTree && j.GPU == Blackwell && j.Domain <= j.GPUs: // racks have Arm CPUs
 			gbps *= treeShare(c.Protocol, log2Bytes)
 		case c.Choice == Choice{Ring, Simple} && op == collectives.AllReduce && j.domains > 1:

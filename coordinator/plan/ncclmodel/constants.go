@@ -100,7 +100,8 @@ const (
 	patShare         = 0.75      // of a ring's bandwidth
 	patRankLatency   = 2.8       // µs
 	ringPlateau      = 1.4       // on the latency of Ring/Simple all_reduce between nodes
-	peerGBps         = 2 * 14    // two channels to a peer on the network, of 14 GB/s each
+	peerChannelGBps  = 14        // of one channel to a peer on the network
+	peerGBps         = 2 * peerChannelGBps
 )
 
 // treeShare returns the share of its bandwidth that NCCL expects a tree to reach at a size.

@@ -63,7 +63,7 @@ func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes i
 // isTimed reports whether the choice for a size follows the fitted times.
 func (j *job) isTimed(bytes int64) bool {
 	many := j.domains > 2 || j.domains == 2 && j.SHARP
-	return many && bytes >= 256<<20 && !j.OwnChoice
+	return many && bytes >= 256<<20
 }
 
 // pick returns the candidate to time. For large sizes on many domains, that is the fastest by the times that then
@@ -117,7 +117,7 @@ func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64
 		total, latencyShare = overlap(latency, transfer, p.stepOverlap)
 	}
 
-	shares := Shares{Latency: latencyShare, NVLink: (1 - latencyShare) * nvlinkShare, Link: j.GPU.link()}
+	shares := Shares{Latency: latencyShare, NVLink: (1 - latencyShare) * nvlinkShare, Link: j.GPU.Link()}
 	if rest := (1 - latencyShare) * (1 - nvlinkShare); l.uplinks > l.nic {
 		shares.Uplinks = rest
 	} else {
@@ -252,6 +252,12 @@ func (j *job) p2pLoad(p *parameters, op collectives.Op) load {
 		l = j.linkLoad(p, near, j.oneNIC()*far, beyondLeaf)
 	}
 	return load{l.nvlink / p.p2pEfficiency, l.nic / p.p2pEfficiency, l.uplinks / p.p2pEfficiency}
+}
+
+// OneChannelSeconds returns the time to send bytes to a peer on the network over a single channel. NCCL halves its
+// channels per peer as the ranks grow.
+func OneChannelSeconds(bytes int64) float64 {
+	return float64(bytes) / (peerChannelGBps * 1e9 * fitted().p2pEfficiency)
 }
 
 // oneNIC returns the inverse of the share of a domain's NICs that one GPU uses.

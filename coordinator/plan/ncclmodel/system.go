@@ -50,7 +50,8 @@ func GenerationAt(gbps float64) Generation {
 	return Blackwell // 900
 }
 
-func (g Generation) link() string {
+// Link returns the name of the link between these GPUs.
+func (g Generation) Link() string {
 	switch g {
 	case PCIe:
 		return "PCIe"
@@ -91,10 +92,19 @@ type System struct {
 	NICGBps    float64 // per NIC
 	Leaf       Leaf
 	Links      Links
-	// OwnChoice keeps NCCL's choice at all sizes, for callers that correct each algorithm by its measurements.
-	OwnChoice bool
-	Group     Group // the zero value is all ranks of the job
+	OnTwo      TwoDomains
+	Group      Group // the zero value is all ranks of the job
 }
+
+// TwoDomains is the algorithm of a large all_reduce on two NVLink domains, where a tree sends about half of a ring's bytes
+// over the network. Published runs show both. The zero value is the choice by NCCL's constants.
+type TwoDomains uint8
+
+// The algorithms on two domains. TreeOnTwo includes NVLSTree.
+const (
+	RingOnTwo TwoDomains = iota + 1
+	TreeOnTwo
+)
 
 // Path is how GPUs without NVLink reach each other. The zero value is unknown: it is timed as PeerAccess, and its
 // interval covers both.

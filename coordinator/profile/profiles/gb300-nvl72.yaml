@@ -9,7 +9,7 @@ include: [all-reduce, nvlink, blackwell, nvl72, rings, port]
 limits:
   - {test: alltoall, scope: global, engine: nccl, memory: device, nodes: 28, max_nodes: 54, nvlink_domain: between, bytes: 1GiB, measure_at: 8GiB, network: 4x400, at_least: 37.5, unit: GB/s, latency_us: 100, latency_us_per_rank: 7,
      source: '75 % of one port of 400 Gb/s; oci-gpu-quickstarts publishes only 47 on two racks'}
-  - {test: pair, link: verbs, memory: host, bytes: 1MiB, network: 4x400, at_least: 375, unit: Gb/s,
+  - {test: pair, link: verbs, memory: host, queue_pairs: 2, bytes: 1MiB, network: 4x400, at_least: 375, unit: Gb/s,
      source: 'oci-hpc healthchecks, for B300; its 384 for this shape is above the 380 that oci-gpu-quickstarts expects'}
   - {test: pair latency, link: verbs, at_most: 9, unit: µs,
      source: 'oci-hpc healthchecks: mean of ib_write_lat'}

@@ -13,7 +13,7 @@ limits:
      source: 'Azure azurehpc-health-checks: nvbandwidth, on the PCIe 5 of H200'}
   - {test: device to host, memory: device, bytes: 64MiB, at_least: 48, unit: GB/s,
      source: 'Azure azurehpc-health-checks: nvbandwidth, on the PCIe 5 of H200'}
-  - {test: pair, link: verbs, memory: host, bytes: 1MiB, network: 16x400, at_least: 375, unit: Gb/s,
+  - {test: pair, link: verbs, memory: host, queue_pairs: 2, bytes: 1MiB, network: 16x400, at_least: 375, unit: Gb/s,
      source: 'oci-hpc healthchecks: ib_write_bw between two nodes'}
   - {test: pair latency, link: verbs, at_most: 5, unit: µs,
      source: 'oci-hpc healthchecks: mean of ib_write_lat'}

@@ -12,7 +12,7 @@ limits:
      source: 'AMD system-acceptance-docs: rccl-tests at 8 GB'}
   - {test: all_reduce, scope: global, engine: rccl, memory: device, nodes: 2, bytes: 1GiB, per_rank: true, percent_of: {network: 68}, latency_us: 100, latency_us_per_rank: 4,
      source: 'healthy results: oci-hpc-oke and oci-gpu-quickstarts'}
-  - {test: pair, link: verbs, memory: host, bytes: 64KiB, percent_of: {port: 87.5},
+  - {test: pair, link: verbs, memory: host, queue_pairs: 2, bytes: 64KiB, percent_of: {port: 87.5},
      source: 'oci-hpc healthchecks: 350 of 400 Gb/s with ib_write_bw between two nodes'}
   - {test: pair latency, link: verbs, at_most: 5, unit: µs,
      source: 'oci-hpc healthchecks: mean of ib_write_lat'}

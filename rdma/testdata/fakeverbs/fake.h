@@ -94,6 +94,7 @@ struct wire {
   uint64_t self, pulse; // where the owner keeps fake_pulse
   uint32_t magic, qpn, dest, rq_psn, sq_psn, cq, keys, pd;
   int pid, state, mtu, access, event, row, port_num;
+  int scatters; // short messages arrive within their completion
   char device[64];
   struct port port;
   uint32_t size, head, tail;

@@ -115,6 +115,7 @@ struct rv_qp *ibv_create_qp(struct rv_pd *p, struct rv_qp_init_attr *a) {
   struct wire *w = q->wire;
   fake_new(&w->lock);
   w->self = fake_pulse, w->pulse = (uint64_t)&fake_pulse, w->qpn = id, w->cq = ((struct cq *)a->recv_cq)->id, w->pd = p->handle, w->pid = getpid(), w->keys = fake_table(), w->size = c->max_recv_wr + 1;
+  w->scatters = strcmp(getenv("MLX5_SCATTER_TO_CQE") ?: "1", "0"); // rdma-core, providers/mlx5/verbs.c
   w->magic = WIRE;
   struct cq *cq = (struct cq *)a->send_cq;
   q->next = cq->first, cq->first = q;

@@ -161,6 +161,8 @@ int fake_answer(struct qp *q, struct send *s) {
       fake_complete(q->peer_cq, (struct entry){{.wr_id = r.id, .status = LENGTH_ERROR, .qp_num = p->qpn}, 0, 0, 0});
       status = REMOTE_INVALID;
     } else if (!(its = fake_hold(q->peer_keys, r.key, p->pd, r.addr, n, RV_A_LOCAL_WRITE, &to))) status = no_access(p, "ibv_post_recv");
+    else if (p->scatters && n <= 64 && to != r.addr)
+      rule_broken("ibv_poll_cq", "the CPU would copy a short message to GPU memory"), status = REMOTE_INVALID;
   } else if (!status && n) {
     int need = op == RV_WR_READ ? RV_A_REMOTE_READ : RV_A_REMOTE_WRITE;
     if (!(p->access & need) || !(its = fake_hold(q->peer_keys, w->wr.rdma.rkey ^ REMOTE_KEY, p->pd, w->wr.rdma.remote_addr, n, need, &to))) status = no_access(p, "ibv_post_send");

@@ -208,6 +208,7 @@ func (s *Reader) Finish() {
 		s.emitRun(blk, &runs[i], len(runs))
 	}
 	s.NCCL.EndJob()
+	s.failures.fatal = ""
 	if !s.Labelled { // with labels, another process's test may still be open
 		s.failures.first, s.failures.cancelled = "", false
 	}

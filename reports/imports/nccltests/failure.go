@@ -55,6 +55,7 @@ var failureMessages = []struct {
 	{"Test failure", failTest, ""},
 	{"Invalid number of GPUs", failGPUCount, ""},
 	{"Segmentation fault", failSegv, "the tool itself crashed; this may follow from an earlier error"},
+	{"_perf: error while loading shared libraries", failUsage, "add that library's directory to LD_LIBRARY_PATH on every node"},
 	{"CUDA DMA-BUF cannot be used without CUDA", failUsage, "wrong order of options: --use_cuda before --use_cuda_dmabuf"},
 	{"Couldn't allocate MR", failRegistration, ""},
 	{"Failed status", failCompletion, "a work request failed: the peer, the path or the memory is gone"},
@@ -66,7 +67,10 @@ var failureMessages = []struct {
 	{"srun: error", failLauncher, ""},
 	{"slurmstepd: error", failLauncher, ""},
 	{"MPI_ABORT", failLauncher, ""},
+	{"An error occurred in MPI_", failLauncher, ""},
+	{"RTE has lost communication", failLauncher, ""},
 	{"CANCELLED AT", failLauncher, "the job was cancelled or ran out of time"},
+	{"(core dumped)", failSegv, "the tool itself crashed; this may follow from an earlier error"},
 	{"Connection refused", failConnect, "the peer is not running, or its address is unreachable"},
 }
 
@@ -76,6 +80,7 @@ type failures struct {
 	first        string    // the first message since the last test ended
 	fromLauncher bool      // first is the launcher's, so a message of the test replaces it
 	cancelled    bool      // Slurm stopped the current test before that had reported an error
+	fatal        string    // like first, but no launch survives it, and it belongs to one test even if lines have labels
 	messages     []failure // those of the test itself, in order
 
 	exit nccllog.Exit
@@ -92,6 +97,11 @@ type failure struct {
 }
 
 var failingHost = lazyregexp.New(`^\s*([\w.-]+): Test `)
+
+// namesFailedProgram reports whether a line is a message of the shell or the loader, which looks like the test's command.
+func namesFailedProgram(t []byte) bool {
+	return contains(t, "_perf") && contains(t, "Segmentation fault", "(core dumped)", "error while loading")
+}
 
 // parseFailure handles a line that reports a failure, and reports whether t was one.
 func (s *Reader) parseFailure(t []byte) bool {
@@ -127,6 +137,9 @@ func (f *failures) add(message failure, t []byte, who string) {
 	}
 	if message.kind != failRegistration && (f.first == "" || f.fromLauncher && message.kind != failLauncher) {
 		f.first, f.fromLauncher = message.text, message.kind == failLauncher
+	}
+	if message.kind != failRegistration && message.kind != failConnect {
+		f.fatal = cmp.Or(f.fatal, message.text)
 	}
 	if message.kind != failLauncher && message.kind != failRegistration && len(f.messages) < parser.MaxHosts {
 		f.messages = append(f.messages, message)

@@ -232,6 +232,9 @@ func (c *inference) guessOp(ranks int) (op collectives.Op, why string, maybe []c
 	return all[0], strings.Join(reasons, ", "), all
 }
 
+// excludesOneRank reports whether no operation gives the rows on one rank, where the bus factor is 0 or 1.
+func (c *inference) excludesOneRank() bool { return c.bounded && !c.fits(collectives.Broadcast, 2) }
+
 // fitsAnyRanks reports whether op has the observed bus factor for some number of ranks.
 func (c *inference) fitsAnyRanks(op collectives.Op) bool {
 	if f2, _ := op.BusFactor(2); f2 == 1 && op != collectives.AllReduce {
@@ -267,6 +270,9 @@ func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op collective
 	if w.Rows == 0 {
 		return 0, false
 	}
+	if listed == 1 && c.bounded { // there may be more
+		listed = 0
+	}
 	op, why, maybe := c.guessOp(listed)
 	if len(maybe) == 0 && listed > 0 { // the device list may be truncated
 		op, why, maybe = c.guessOp(0)
@@ -290,6 +296,10 @@ func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op collec
 	lo, hi := 0, 0
 	if known {
 		lo, hi = c.rankBounds(op)
+	}
+	if listed == 1 && (lo > 1 || c.excludesOneRank()) { // without MPI, each process may list only its own GPU
+		listed, w.RanksFrom = 0, ""
+		w.Notef("only rank 0 is listed, but the numbers are those of several ranks")
 	}
 	switch {
 	case listed > 1 && lo > listed && w.Groups == 1 && !c.fits(op, listed):
@@ -326,7 +336,11 @@ func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op collec
 			w.Notef("%d of %d ranks are listed; with %d devices on each there are %d hosts", len(run.devices), listed, per, listed/per)
 		}
 	}
-	if w.Ranks[0] == 1 && w.Rows > 0 {
+	switch {
+	case w.Ranks[0] != 1 || w.Rows == 0:
+	case c.bounded:
+		w.Notef("one rank is listed, and this operation's numbers do not show whether there were more; alone, it is a functional test only")
+	default:
 		w.Notes = append(w.Notes, "one rank: a functional test only, since no data moves between GPUs")
 	}
 }

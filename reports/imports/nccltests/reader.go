@@ -118,7 +118,7 @@ func (s *Reader) Line(t []byte) {
 		return
 	}
 	mayBeHeading := t[0] == '#' || contains(t, ":", "version", "nThread", "Rank ", "_perf", "busbw", "Using devices")
-	if mayBeHeading && s.parseHeading(t) || s.parseFailure(t) {
+	if mayBeHeading && !namesFailedProgram(t) && s.parseHeading(t) || s.parseFailure(t) {
 		return
 	}
 	f := s.Fields(t)

@@ -183,7 +183,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	if w.Ranks[0] != w.Ranks[1] {
 		r.Ranks = 0
 	}
-	if len(run.devices) > 0 && len(run.devices) < cmp.Or(w.unequalRanks, w.Ranks[0]*max(w.Groups, 1)) {
+	if len(run.devices) > 0 && (w.Ranks[0] == 0 || len(run.devices) < cmp.Or(w.unequalRanks, w.Ranks[0]*max(w.Groups, 1))) {
 		r.Nodes, r.Hosts = 0, nil // the device list is incomplete
 	}
 	r.Link = s.NCCL.Link(r.Nodes == 1)
@@ -241,11 +241,7 @@ func applyTitle(r *record.Result, run *runRows) {
 // TooLow is the reason why a run with TestRun.Low failed.
 const TooLow = "the average busbw is less than 0.9 × NCCL_TESTS_MIN_BW"
 
-const (
-	hung           = "header but no rows: the first collective never finished, or the job was killed"
-	suspectP2P     = "suspect the path between GPUs first (ACS and IOMMU on PCIe: try 2 ranks with NCCL_P2P_DISABLE=1), then the network"
-	suspectNetwork = "suspect the network first (NCCL_SOCKET_IFNAME, NCCL_IB_HCA, routes, firewall), then ACS on PCIe; try each node alone"
-)
+const hung = "header but no rows: the first collective never finished, or the job was killed"
 
 // resolveState determines how the run ended, and why.
 func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
@@ -276,19 +272,28 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	case cause != nil:
 		w.Fail(parser.Hang, hung+"; "+cause.What, cause.Remedy)
 	case len(w.Hosts) > 1:
-		w.Fail(parser.Hang, hung, suspectNetwork)
+		w.Fail(parser.Hang, hung, record.SuspectNetwork)
 	default:
-		w.Fail(parser.Hang, hung, suspectP2P)
+		w.Fail(parser.Hang, hung, record.SuspectP2P)
 	}
-	if (w.State == parser.NoSummary || w.State == parser.Failed) && !s.failures.cancelled {
-		w.crash = failure
-	}
+	w.resolveCrash(&s.failures, failure)
 	if w.Rows > 0 && w.State == parser.NoSummary && failure != "" {
 		w.EndedBy = failure
 		w.Notes = append(w.Notes, "ended by: "+failure)
 	}
 	if blk.err != "" && w.State == parser.Complete {
 		w.Notes = append(w.Notes, "the test reported: "+blk.err)
+	}
+}
+
+// resolveCrash records the error that cut the run, or that its launch reported beside a whole table.
+func (w *testRun) resolveCrash(f *failures, failure string) {
+	switch {
+	case f.cancelled:
+	case w.State == parser.NoSummary || w.State == parser.Failed:
+		w.crash, f.fatal = failure, "" // a retry in the same block is not to blame
+	case w.State == parser.Complete && !w.Failed: // after wrong data, the launcher only repeats the exit status
+		w.crash = f.fatal
 	}
 }
 

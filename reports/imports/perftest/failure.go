@@ -2,6 +2,7 @@ package perftest
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -72,6 +73,31 @@ func (s *reader) parseFailure(t []byte) bool {
 	}
 	return false
 }
+
+var validationErrors = lazyregexp.New(` - (\d{1,18}) error`)
+
+// parseValidation handles the result of --data_validation. In a bidirectional test, each end prints one.
+func (s *reader) parseValidation(t []byte) bool {
+	p := s.open()
+	switch {
+	case hasPrefix(t, "VALIDATION: PASSED") && p != nil:
+		p.wrong = cmp.Or(p.wrong, new(int64(0)))
+	case hasPrefix(t, "VALIDATION: FAILED"):
+		if p == nil || p.superseded { // standard error may precede the test's buffered output
+			p = s.begin()
+		}
+		count := int64(0)
+		if m := validationErrors.FindSubmatch(t); m != nil {
+			count, _ = token.Int(m[1])
+		}
+		p.wrong = new(max(count, 1))
+	default:
+		return false
+	}
+	return true
+}
+
+func (p *test) hasWrongData() bool { return p.wrong != nil && *p.wrong > 0 }
 
 // failWithStatus records a failed work request, and explains its status if the line has one.
 func (p *test) failWithStatus(t []byte) {

@@ -36,6 +36,7 @@ type test struct {
 	failure       string          // why the test failed
 	failureRow    *failureMessage // the row of the table that failure came from, if any
 	hasStatus     bool            // failure names the status of a work request
+	wrong         *int64          // errors that --data_validation found; nil without it
 	mixed         bool            // both ends print into this text at the same time
 	secondHeader  bool            // the other end's header has been seen
 	commandOp     string          // the operation on the preceding command line
@@ -146,7 +147,7 @@ func (s *reader) Line(t []byte) bool {
 		return true
 	}
 	s.parseCommand(t)
-	if s.parseGPU(t) || s.parseFailure(t) || s.parseHeader(t) {
+	if s.parseGPU(t) || s.parseFailure(t) || s.parseValidation(t) || s.parseHeader(t) {
 		return true
 	}
 	p := s.open()

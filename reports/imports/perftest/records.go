@@ -24,6 +24,9 @@ type end struct {
 
 // Finish emits the run and its records.
 func (p *test) Finish() {
+	if len(p.rows) == 0 && p.hasWrongData() {
+		p.failure = cmp.Or(p.failure, "--data_validation found wrong data")
+	}
 	if len(p.rows) == 0 && p.inPreamble() {
 		return // only a title or a GPU's name
 	}
@@ -39,7 +42,7 @@ func (p *test) Finish() {
 	p.dropInvalidRows()
 	w := parser.TestRun{
 		Run: s.NextRunName(), Tool: "perftest", Op: p.op, OpFrom: opFrom, Ranks: [2]int{2, 2}, RanksFrom: parser.Pair,
-		Groups: 1, Rows: len(p.rows), Line: p.line, State: parser.Complete, Beside: 1,
+		Groups: 1, Rows: len(p.rows), Line: p.line, State: parser.Complete, Beside: 1, Failed: p.hasWrongData(),
 	}
 	p.completeCall(w.Run)
 	switch {
@@ -81,6 +84,7 @@ func (p *test) mergeWithOtherEnd() bool {
 	w := &s.Runs[other.run]
 	w.Notef("line %d is the other end of the same test: it counts once", p.line)
 	p.completeCall(w.Run)
+	w.Failed = w.Failed || p.hasWrongData()
 	if p.failure != "" && (w.State != parser.Failed || other.secondary) {
 		w.Fail(parser.Failed, p.failure, "")
 		other.secondary = secondary
@@ -129,7 +133,7 @@ func (p *test) baseRecord(run string) record.Result {
 	r := record.Result{
 		Run: run, Op: cmp.Or(p.op, parser.UnknownOp), Engine: record.PerftestEngine, Scope: record.CrossScope,
 		Link: record.LinkVerbs, Memory: record.MemoryHost, Dtype: "uint8", Ranks: 2, Groups: 1,
-		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + "perftest", Config: p.info,
+		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + "perftest", Config: p.info, Wrong: p.wrong,
 	}
 	if p.loopback() {
 		r.Scope = record.IntraScope
@@ -263,23 +267,31 @@ func (p *test) describeRow(r *record.Result, row []token.Number) (text string) {
 		return text
 	}
 	avg, gbps := p.get(row, "BW average"), *r.Stated.Algbw
-	text = fmt.Sprintf("%s %d B: average %.2f Gb/s = %.2f GB/s", r.Op, r.Bytes, gbps*8, gbps)
+	text = fmt.Sprintf("%s %d B: average %s = %s GB/s", r.Op, r.Bytes, inGigabits(gbps), textfmt.PreciseRate(gbps))
 	if p.bidirectional {
-		text += fmt.Sprintf(" per direction, %.2f Gb/s in total", gbps*16)
+		text += fmt.Sprintf(" per direction, %s in total", inGigabits(2*gbps))
 		gbps *= 2
 	}
 	if p.unitName != "Gb/s" {
 		text += fmt.Sprintf(" (printed: %s %s, in units of 2^20 bytes)", strconv.FormatFloat(avg.Value, 'f', -1, 64), p.unitName)
 	}
 	if r.Stated.Peak != nil {
-		text += fmt.Sprintf(", peak %.2f Gb/s", *r.Stated.Peak*8)
+		text += ", peak " + inGigabits(*r.Stated.Peak)
 	}
 	if rate := p.get(row, "MsgRate"); rate.Value > 0 {
 		implied := rate.Value * 1e6 * float64(r.Bytes) / 1e9
 		precise := rate.Value > 1000*rate.Precision() && avg.Value > 100*avg.Precision()
 		if p.unit > 0 && precise && (implied > gbps*1.02 || implied < gbps*0.98) {
-			text += fmt.Sprintf("; but the message rate implies %.2f Gb/s, so the header's unit is wrong", implied*8)
+			text += fmt.Sprintf("; but the message rate implies %s, so the header's unit is wrong", inGigabits(implied))
 		}
 	}
 	return text
+}
+
+// inGigabits formats GB/s as Gb/s, with perftest's two decimals, or more for a low rate.
+func inGigabits(gbps float64) string {
+	if gbps < 1 {
+		return textfmt.PreciseRate(8*gbps) + " Gb/s"
+	}
+	return fmt.Sprintf("%.2f Gb/s", 8*gbps)
 }

@@ -88,15 +88,8 @@ func explains(found []record.Finding, message string) bool {
 	})
 }
 
-// jobNode is what the sections of one node show about its part in a job.
-type jobNode struct {
-	name        string
-	lastMessage string // of NCCL; empty if it wrote none
-	progress    string // the line that shows that it got through the initialization
-}
-
 // CheckNodes returns the findings on how far each node got in the jobs of a text. found are the text's other findings.
-// A node of a log passes only if it got through NCCL's initialization, and the job did not break off.
+// A node of a log passes only if it got through NCCL's initialization, connected its channels, and the job did not break off.
 func CheckNodes(jobs []*Job, found []record.Finding) (out []record.Finding) {
 	hasFailed := map[string]bool{} // by node with a finding
 	for _, f := range found {
@@ -125,6 +118,7 @@ func (j *Job) checkNodes(hasFailed map[string]bool) (out []record.Finding) {
 			doubtOf[node] = p.Finding
 		}
 	}
+	peerWaits := slices.ContainsFunc(nodes, (*jobNode).waitsForPeer)
 	for _, n := range nodes {
 		doubt, isDoubted := doubtOf[n.name]
 		if !isDoubted {
@@ -135,7 +129,7 @@ func (j *Job) checkNodes(hasFailed map[string]bool) (out []record.Finding) {
 		case isDoubted && j.isJob:
 			out = append(out, BrokenOff(n.name, doubt))
 		case n.lastMessage != "":
-			out = append(out, n.finding())
+			out = append(out, n.findings(peerWaits)...)
 		}
 	}
 	return out
@@ -152,7 +146,7 @@ func (j *Job) findNodes() (nodes []*jobNode, nodesAt map[int][]string) {
 	}
 	for _, s := range j.Sections {
 		if byName[s.Node] == nil {
-			byName[s.Node] = &jobNode{name: s.Node}
+			byName[s.Node] = &jobNode{name: s.Node, processes: map[string]*process{}}
 			nodes = append(nodes, byName[s.Node])
 		}
 		n := byName[s.Node]
@@ -165,11 +159,11 @@ func (j *Job) findNodes() (nodes []*jobNode, nodesAt map[int][]string) {
 				continue
 			}
 			host := nccllog.Host(l)
-			switch n.lastMessage = l; {
-			case n.progress != "":
-			case nccllog.ShowsProgress(l):
-				n.progress = l
-			case host != "" && ran[host], (ran[""] || host == "") && j.NCCL.RanAfter(number):
+			isListed, ranAfter := host != "" && ran[host], j.NCCL.RanAfter(number)
+			mayBeRank := isListed || ran[""] || host == ""
+			n.lastMessage = l
+			n.follow(l, mayBeRank && (ranAfter || j.NCCL.Finished())) // a launcher may deliver a rank's lines after the results
+			if n.progress == "" && (isListed || mayBeRank && ranAfter) {
 				n.progress = "a test has results"
 			}
 		}
@@ -197,17 +191,4 @@ func (j *Job) failures(nodesAt map[int][]string, anyFailed bool) (out []record.F
 		out = append(out, messageFinding("", j.Errors[0].Message, record.Fail, nil))
 	}
 	return out
-}
-
-func (n *jobNode) finding() record.Finding {
-	f := record.Finding{ID: findingid.Launch, Node: n.name, Subject: "the job"}
-	if n.progress != "" {
-		f.Verdict, f.Got = record.Pass, "got through NCCL's initialization"
-		f.Evidence = []record.Evidence{{From: "NCCL", Value: section.Shorten(n.progress)}}
-		return f
-	}
-	f.Verdict, f.Got = record.Unknown, "the log shows neither the end of NCCL's initialization nor results"
-	f.Evidence = []record.Evidence{{From: "NCCL's last line", Value: section.Shorten(n.lastMessage)}}
-	f.Remedy = "pass the whole log, with NCCL_DEBUG=INFO; if it ends there, the job hung or is still starting"
-	return f
 }

@@ -22,7 +22,7 @@ func CheckLaunch(s section.Section) []record.Finding {
 	var exit nccllog.Exit
 	var out []record.Finding
 	for _, l := range s.Lines {
-		if failure, ok := nccllog.ParseCUDAFailure(l); ok {
+		if failure, ok := nccllog.ParseCUDAFailure(l); ok && !failure.IsOfMemory() {
 			host := failure.Host
 			if _, err := strconv.Atoi(host); err == nil {
 				host = "host " + host

@@ -243,6 +243,9 @@ func setThrottle(g *record.GPU, reason, v string) {
 	if g.Throttle == nil {
 		g.Throttle = []record.Throttle{} // empty, as opposed to unknown
 	}
+	if *active && reason == "Idle" { // nothing runs on the GPU (nvml.h); nvidia-smi -q -d PERFORMANCE shows no utilization
+		g.UtilisationPct = cmp.Or(g.UtilisationPct, new(0))
+	}
 	if *active && reason != "Idle" && reason != "SW Power Cap" {
 		g.Throttle = append(g.Throttle, record.Throttle(snakeCase(reason)))
 	}
@@ -364,6 +367,9 @@ func setCSVField(g *record.GPU, name, v string) {
 			}
 			if v == "Active" {
 				g.Throttle = append(g.Throttle, record.Throttle(r))
+			}
+			if v == "Active" && r == "gpu_idle" {
+				g.UtilisationPct = cmp.Or(g.UtilisationPct, new(0))
 			}
 		}
 	}

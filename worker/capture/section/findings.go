@@ -53,6 +53,24 @@ func UnreadNodes(all []Section, recognized map[string]bool) (out []record.Findin
 	return out
 }
 
+// UnclearNodes returns a finding for each node in found, if the text seems to have more nodes than could be told apart.
+// The devices of one node would otherwise hide what another lacks.
+func UnclearNodes(all []Section, found []record.Finding) (out []record.Finding) {
+	at := slices.IndexFunc(all, func(s Section) bool { return s.unclear != "" })
+	if at < 0 {
+		return nil
+	}
+	for _, node := range sliceutil.Distinct(sliceutil.Map(found, func(f record.Finding) string { return f.Node })) {
+		out = append(out, record.Finding{
+			ID: findingid.RequiredTest, Node: node, Subject: "which output belongs to which node", Verdict: record.Unknown,
+			Got:      "the text seems to show several nodes, but its headings do not tell them apart for certain",
+			Evidence: []record.Evidence{{From: "the text", Value: Shorten(all[at].unclear)}},
+			Remedy:   "put a line ==> NAME <== above the output of each node",
+		})
+	}
+	return out
+}
+
 // HasVerdict reports whether any finding has the verdict v.
 func HasVerdict(found []record.Finding, v record.Verdict) bool {
 	return slices.ContainsFunc(found, func(f record.Finding) bool { return f.Verdict == v })

@@ -36,7 +36,6 @@ var (
 	shellPrompt = lazyregexp.New(`^\[?[\w.-]+@([\w.-]+)[: ][^#$]*[#$](?: |$)`)
 	// outputStart matches the first line of a known program's output.
 	outputStart = lazyregexp.New(`^\s*(?:CA ['"]|hca_id:|Infiniband device |GPU0\s|GPU 0: |\+-{10}|=+NVSMI LOG|` + date + `)`)
-	outputDate  = lazyregexp.New(`^` + date)
 )
 
 // date matches the time with which nvidia-smi begins.
@@ -85,47 +84,64 @@ func newOutline(lines []string) outline {
 // before it, unless it is of a higher level of Markdown, or may stand for another node.
 func splitByHeading(lines []string) []Section {
 	o := newOutline(lines)
+	chapters := o.chapters()
+	o.inferNodes(chapters)
 	input := &Input{}
 	out := []Section{{Input: input}}
-	var owner Section
-	ownerAt := 0 // the line that named it
+	owner, rest := chapters[0], chapters[1:]
 	for i, l := range lines {
-		s, ok := o.bannerAt(i)
-		if !ok {
-			s, ok = o.headingAt(i)
+		c := chapter{isInline: true}
+		if len(rest) > 0 && rest[0].at == i {
+			c, rest = rest[0], rest[1:]
 		}
-		if !ok {
+		if c.isInline && c.role == keepsNode {
 			out[len(out)-1].add(l, input.add(l))
 			continue
 		}
 		switch level := markdownLevel(l); {
-		case s.Title == "":
-			owner, ownerAt, input = s, i, &Input{}
+		case c.role == namesNode, c.role == impliesNode:
+			owner, input = c, &Input{}
 		case owner.Node == "":
-		case level > 0 && level < markdownLevel(lines[ownerAt]), o.isSibling(ownerAt, i, s.Title):
-			owner = Section{}
+		case c.role == endsNode, level > 0 && level < markdownLevel(lines[owner.at]):
+			owner = chapter{}
 		}
+		s := c.Section
 		s.Node, s.namedBy, s.Input = owner.Node, owner.namedBy, input
-		input.add(l)
+		if number := input.add(l); c.isInline {
+			s.add(l, number)
+		}
 		out = append(out, s)
+	}
+	if !o.isJob { // its nodes come from NCCL's lines
+		for i, s := range out {
+			out[i].unclear = cmp.Or(s.unclear, findNamesakes(s))
+		}
 	}
 	return out
 }
 
-// isSibling reports whether the heading at line i may be a host without a digit, as "=== pollux ===" after "=== gpu01 ===".
-// It has one word and the same form, and the output below it begins like that of the node.
-func (o outline) isSibling(nodeAt, i int, title string) bool {
-	if o.lines[nodeAt][0] != o.lines[i][0] || strings.Contains(title, " ") || WithoutMoment(title) != title {
-		return false
+// chapters returns a chapter for the start of the text, and one for each banner and heading.
+func (o outline) chapters() []chapter {
+	all := []chapter{{}}
+	for i, l := range o.lines {
+		if s, ok := o.bannerAt(i); ok {
+			all = append(all, chapter{Section: s, at: i, role: namesNode})
+			continue
+		}
+		s, divides := o.headingAt(i)
+		if s.Heading == "" {
+			continue
+		}
+		c := chapter{Section: s, at: i, style: "between rulers", words: strings.Fields(startOf(s.Heading)), isInline: !divides}
+		if strings.ContainsAny(l[:1], "#=*-") {
+			c.style = l[:max(1, markdownLevel(l))]
+		}
+		if s.Title == "" {
+			c.role = namesNode
+		}
+		all = append(all, c)
 	}
-	first, own := o.lineBelow(i), o.lineBelow(nodeAt)
-	isSame := first == own || outputDate.MatchString(first) && outputDate.MatchString(own)
-	return isSame && outputStart.MatchString(first)
-}
-
-// lineBelow returns the line below line i, or the next if that one is empty.
-func (o outline) lineBelow(i int) string {
-	return cmp.Or(o.lines[i+1 : min(i+3, len(o.lines))]...)
+	return all
 }
 
 // markdownLevel returns the level of a Markdown heading, and 0 for any other line. Scripts print longer rows of number signs.
@@ -158,8 +174,8 @@ func (o outline) bannerAt(i int) (s Section, ok bool) {
 	return Section{Node: o.bareNames[i], Heading: l}, o.bareNames[i] != ""
 }
 
-// headingAt returns an empty section if line i is a heading that divides the text. It has a node or a title.
-func (o outline) headingAt(i int) (s Section, ok bool) {
+// headingAt returns an empty section if line i is a heading. It has a node or a title.
+func (o outline) headingAt(i int) (s Section, divides bool) {
 	l := o.lines[i]
 	belowRuler := i > 0 && ruler.MatchString(o.lines[i-1])
 	if l == "" || !strings.ContainsRune("#=*- \t", rune(l[0])) && !belowRuler || ibdiag.IsErrorSummary(l) {
@@ -179,12 +195,12 @@ func (o outline) headingAt(i int) (s Section, ok bool) {
 	host := parseHostName(title)
 	isFromTool := framed && toolRuler.MatchString(o.lines[i-1]) && text == l && text == strings.ToLower(text)
 	switch {
-	case title == "":
+	case title == "", outputStart.MatchString(l):
 		return s, false
 	case host != "", o.hosts[title]:
 		return Section{Node: cmp.Or(host, title), Heading: text}, true
 	case programHeading.MatchString(text):
-		return s, false
+		return Section{Title: title, Heading: text}, false
 	case isFromTool:
 		return Section{Node: title, Heading: text, namedBy: byTool}, true
 	}

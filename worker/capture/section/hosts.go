@@ -94,14 +94,24 @@ func (h jobHosts) divide(s Section) (out []Section) {
 			if node = cmp.Or(h.nodes[host], host); node != others {
 				others = ""
 			}
+		} else if host := hostOfMemoryError(l); host != "" && h.patterns[textio.NamePattern(host)] {
+			node = cmp.Or(h.nodes[host], host)
 		}
 		if _, ok := index[node]; !ok {
 			index[node] = len(out)
-			out = append(out, Section{Node: node, Heading: s.Heading, Title: s.Title, Input: s.Input})
+			out = append(out, Section{Node: node, Heading: s.Heading, Title: s.Title, Input: s.Input, unclear: s.unclear})
 		}
 		out[index[node]].add(l, s.Number(i))
 	}
 	return out
+}
+
+// hostOfMemoryError returns the host for which nccl-tests reports an error of GPU memory on a line, or "".
+func hostOfMemoryError(line string) string {
+	if failure, ok := nccllog.ParseCUDAFailure(line); ok && failure.IsOfMemory() {
+		return failure.Host
+	}
+	return ""
 }
 
 // repairHosts restores the host names in NCCL's lines. Processes that share a log overwrite parts of each other's lines, so

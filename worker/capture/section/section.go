@@ -1,5 +1,6 @@
 // Package section splits captured text into one section per node, and has the helpers that all parsers of captures
 // share. The hosts in NCCL's lines name nodes first; then line prefixes, banners, prompts, and headings that are host names.
+// Other headings name nodes if the same devices repeat below them.
 //
 // This package is not API.
 package section
@@ -33,6 +34,8 @@ type Section struct {
 	numbers []int  // of Lines in Input, from 1; nil if they are unknown
 	joined  string // Lines as one string, which is faster to search; may be empty
 	namedBy naming
+
+	unclear string // the heading or the devices that show another node, which could not be told apart
 
 	Input      *Input // the output of which Lines are a part; nil if that is the whole text
 	Unlabelled bool   // the section has the lines without a prefix, of a text whose prefixes name nodes

@@ -61,7 +61,7 @@ func newMachine(t *testing.T, version string, knobs ...string) machine {
 	for name, dir := range map[string]string{
 		"libcuda.so.1":         filepath.Dir(driver),
 		"libnvidia-ml.so.1":    buildLibrary(t, "libnvidia-ml.so.1", "nvml", driver),
-		"libnccl-net-rails.so": buildLibrary(t, "libnccl-net-rails.so", "net"),
+		"libnccl-net-rails.so": buildLibrary(t, "libnccl-net-rails.so", "net", driver),
 	} {
 		if err := os.Symlink(filepath.Join(dir, name), filepath.Join(m.dir, name)); err != nil {
 			t.Fatal(err)
@@ -77,7 +77,7 @@ func newMachine(t *testing.T, version string, knobs ...string) machine {
 	knobs = append(knobs, "FAKECUDA_MEM=32", fmt.Sprint("FAKECUDA_DEVICES=", len(buses)), "FAKECUDA_PCI="+strings.Join(buses, ","),
 		"REALNCCL_TOPOLOGY="+m.path("topology.xml"), "REALNCCL_TRACE="+m.path("trace"))
 	clitest.WriteFile(t, m.path("fakecuda.conf"), strings.Join(knobs, "\n"))
-	clitest.WriteFile(t, m.path("topology.xml"), topology())
+	clitest.WriteFile(t, m.path("topology.xml"), topology(gpusPerHost))
 	return m
 }
 
@@ -109,16 +109,16 @@ func busID(device int) string { return fmt.Sprintf("0000:%02x:00.0", 0x10+8*devi
 
 // topology returns an NCCL_TOPO_FILE for both hosts, from which NCCL drops the other host's GPUs. Each GPU has 18
 // NVLinks, and shares a PCIe switch with a port of the plugin in testdata/net.
-func topology() string {
+func topology(rails int) string {
 	var b strings.Builder
 	openPCI := func(bus, class string) {
 		fmt.Fprintf(&b, `<pci busid="%s" class="%s" vendor="0x10de" device="0x2330" subsystem_vendor="0x10de" subsystem_device="0x16c1" `+
 			`link_speed="32.0 GT/s PCIe" link_width="16">`, bus, class)
 	}
 	b.WriteString(`<system version="1"><cpu numaid="0" affinity="ffffffff" arch="x86_64" vendor="GenuineIntel" familyid="6" modelid="143">`)
-	for rail := range gpusPerHost {
+	for rail := range rails {
 		openPCI(fmt.Sprintf("0000:a%d:00.0", rail), "0x060400")
-		for _, gpu := range []int{rail, gpusPerHost + rail} {
+		for gpu := rail; gpu < 2*gpusPerHost; gpu += rails {
 			openPCI(busID(gpu), "0x030200")
 			fmt.Fprintf(&b, `<gpu dev="%d" sm="90" gdr="1"><nvlink target="0000:05:00.0" count="18" tclass="0x068000"/></gpu></pci>`, gpu)
 		}

@@ -4,6 +4,7 @@
 // "cuda.h" in comments is NVIDIA's, of CUDA 12.9, at the function in question; "guide" is the CUDA C++ Programming Guide.
 //
 //   FAKECUDA_DEVICES=2  FAKECUDA_CC=90  FAKECUDA_DRIVER=12080  FAKECUDA_MEM=256 (MiB a device)
+//   FAKECUDA_OCCUPIED=200: another process holds so many MiB of each device
 //   FAKECUDA_NAME=product  FAKECUDA_PCI=0000:19:00.0,… (of each device)
 //   FAKECUDA_GBPS=3000: by the device's clock every copy takes as long as at this rate, however busy this machine is
 //   FAKECUDA_HALF_LINK=3: by that clock, copies between this device and its peers take twice as long

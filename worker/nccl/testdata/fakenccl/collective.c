@@ -113,6 +113,7 @@ static void run(void *arg) {
   size_t name = strlen(ours[w->what]);
   int bad = wrong && !strncmp(wrong, ours[w->what], name) && (!wrong[name] || (wrong[name] == ':' && atoi(wrong + name + 1) == c->rank));
   if (stall && fake_for("FAKENCCL_STALL", c->rank) && (!strchr(stall, ':') || (size_t)atol(strchr(stall, ':') + 1) == w->bytes)) hang(c);
+  if (fake_knob("FAKENCCL_BAD_P2P") && c->n > 1 && !atoi(getenv("NCCL_P2P_DISABLE") ?: "0")) hang(c);
   int r = fake_gone(c) ? REMOTE : w->what == GROUP ? 0 : agree(w);
   if (r) {}
   else if (w->what == ALLREDUCE) r = reduced(w, w->s, w->d, w->bytes, -1, bad);
@@ -134,14 +135,20 @@ static void run(void *arg) {
 // told is the choice that NCCL writes for each collective, as its versions do. Only AllReduce has a tree. Before 2.24,
 // NCCL falls back on a ring if NCCL_ALGO leaves nothing.
 static int told(struct work *w, size_t count) {
-  static const char *algos[] = {"TREE", "RING"}, *protos[] = {"LL", "LL128", "SIMPLE"};
+  enum { NVLS = 4, NVLS_TREE };
+  static const char *algos[] = {"TREE", "RING", [NVLS] = "NVLS", "NVLS_TREE"}, *protos[] = {"LL", "LL128", "SIMPLE"};
   int version, small = count * widths[w->t] < 32768, has_tree = w->what == ALLREDUCE;
   int a = small && has_tree ? 0 : 1, p = small ? 0 : 2, channels = small ? 2 : 24;
   ncclGetVersion(&version);
   if (fake_algorithm[0]) a = !strcasecmp(fake_algorithm, "Ring") ? 1 : !strcasecmp(fake_algorithm, "Tree") && has_tree ? 0 : -1;
+  if (has_tree && fake_knob("FAKENCCL_NVLS")) {
+    int several = fake_domains(w->c) > 1;
+    if (fake_algorithm[0] ? !strcasecmp(fake_algorithm, several ? "NVLSTree" : "NVLS") : !small) a = several ? NVLS_TREE : NVLS;
+  }
   if (fake_protocol[0]) p = !strcasecmp(fake_protocol, "LL") ? 0 : !strcasecmp(fake_protocol, "LL128") ? 1 : 2;
   if (a < 0 && version >= 22400) return fake_fail(USAGE, "No algorithm/protocol available for function %s", names[w->what]);
   if (a < 0) a = 1;
+  fake_connect(w->c, a >= NVLS);
   const char *limit = getenv("NCCL_MAX_CTAS");
   if (limit && atoi(limit) > 0 && atoi(limit) < channels) channels = atoi(limit);
   long bytes = count * widths[w->t];
@@ -246,6 +253,7 @@ static int end_sends(void) {
   group.n = 0;
   if (!w.n) return 0;
   if (w.c->magic != MAGIC) return fake_misuse("ncclGroupEnd", INVALID, "no such communicator");
+  fake_connect(w.c, 0);
   return start("ncclGroupEnd", w, group_stream, 0, 0); // nested groups move on one after another
 }
 int ncclGroupEnd(void) {

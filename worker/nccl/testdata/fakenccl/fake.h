@@ -11,11 +11,14 @@
 //   FAKENCCL_HANG=rank                it never arrives to join
 //   FAKENCCL_REFUSE=rank              it fails to join, and the others wait for it
 //   FAKENCCL_STALL=rank[:bytes]       it never takes part in a collective (of so many bytes)
+//   FAKENCCL_BAD_P2P=1                collectives hang unless NCCL_P2P_DISABLE=1, as where ACS blocks peer access
 //   FAKENCCL_BLOCK=rank[:bytes]       it never comes back from the call of one
 //   FAKENCCL_FAIL=AllReduce:3         that function returns 3; with -2 it crashes
 //   FAKENCCL_ASYNC=rank:6             the communicator reports 6 after its first collective
 //   FAKENCCL_UNREGISTERED=1           it registers nothing, and says that all is well
 //   FAKENCCL_MNNVL=1                  all machines are in one NVLink domain, which NCCL_MNNVL_ENABLE can switch off
+//   FAKENCCL_TRAY=n, FAKENCCL_RACK=n  each n ranks count as one machine, or as one NVLink domain
+//   FAKENCCL_NVLS=1                   it has NVLS and NVLSTree, and prefers them for a large AllReduce
 //   FAKENCCL_TCP=1                    its network is sockets; by default it follows from the machine's RDMA devices
 //   FAKENCCL_IB=1                     its network is InfiniBand with GPUDirect RDMA; with FAKENCCL_STAGED=1, without
 //                                     without a domain, either of these two also connects the ranks of one machine
@@ -42,6 +45,7 @@ struct ncclComm {
   uint64_t cookie;
   struct place { unsigned host; int pid; } places[MOST]; // of each rank
   int registered;                              // handles that are not given back
+  int connected[2];                            // by fake_connect: rings, and NVLS
   pthread_t thread;
   _Atomic int calls, stuck; // threads in a call; those of them that wait for other ranks
   _Atomic int queued;       // collectives that have not run
@@ -80,6 +84,8 @@ int fake_for(const char *knob, int rank);      // the knob names this rank first
 int fake_gone(ncclComm_t c);
 int fake_offer(uint64_t cookie);               // introduces ranks on a port, which it returns
 void *fake_join(void *comm);                   // connects with all others
+int fake_domains(ncclComm_t c);                // its nNodes
+void fake_connect(ncclComm_t c, int nvls);     // logs the channels of an algorithm, once
 int fake_move(ncclComm_t c, struct piece *p, int n);
 void fake_log(ncclComm_t c, const char *subsystem, const char *format, ...);
 void fake_begin(void);

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <fcntl.h>
+#include <ifaddrs.h>
 #include <poll.h>
 #include <sys/socket.h>
 
@@ -94,6 +95,7 @@ static int meet(ncclComm_t c) {
   fine = fine && send(root, &here, sizeof here, MSG_NOSIGNAL) == sizeof here && whole(c, root, &t, sizeof t);
   for (int p = 0; fine && p < c->n; p++)
     if (p != c->rank && t.device[p] == c->device) {
+      if (t.places[p].host != here.host) continue;
       char twice[96];
       snprintf(twice, sizeof twice, "Duplicate GPU detected : rank %d and rank %d both on CUDA device %d", c->rank, p, c->device);
       close(in), close(root);
@@ -128,32 +130,84 @@ static const char *network(void) {
   return name;
 }
 
+static int knob_number(const char *name) { return fake_knob(name) ? atoi(fake_knob(name)) : 0; }
+
+static unsigned host_of(ncclComm_t c, int rank) {
+  int tray = knob_number("FAKENCCL_TRAY");
+  return tray ? (unsigned)(rank / tray) : c->places[rank].host;
+}
+
 // NCCL looks for multi-node NVLink between machines unless NCCL_MNNVL_ENABLE is 0, and on one machine only if it is 1 (src/init.cc).
 static int has_clique(ncclComm_t c) {
   const char *set = getenv("NCCL_MNNVL_ENABLE");
   int enable = set && *set ? atoi(set) : 2, several = 0;
-  for (int p = 0; p < c->n; p++) several |= c->places[p].host != c->places[0].host;
+  for (int p = 0; p < c->n; p++) several |= host_of(c, p) != host_of(c, 0);
   return fake_knob("FAKENCCL_MNNVL") && ((several && enable) || enable == 1);
 }
 
-static int over_network(ncclComm_t c, int peer) {
-  int forced = !fake_knob("FAKENCCL_MNNVL") && (fake_knob("FAKENCCL_TCP") || fake_knob("FAKENCCL_IB"));
-  return forced || (c->places[peer].host != c->places[c->rank].host && !has_clique(c));
+static unsigned domain_of(ncclComm_t c, int rank) {
+  int rack = knob_number("FAKENCCL_RACK");
+  if (has_clique(c)) return rack ? rank / rack : 0;
+  int has_layout = fake_knob("FAKENCCL_MNNVL") || fake_knob("FAKENCCL_TRAY");
+  return !has_layout && (fake_knob("FAKENCCL_TCP") || fake_knob("FAKENCCL_IB")) ? (unsigned)rank : host_of(c, rank);
 }
 
-// log_ring logs the channels of one ring. Both ends log one of the network (src/transport/net.cc), and only the sender any
+static int over_network(ncclComm_t c, int peer) { return domain_of(c, peer) != domain_of(c, c->rank); }
+
+int fake_domains(ncclComm_t c) { // the ranks of a domain are consecutive
+  int count = 1;
+  for (int p = 1; p < c->n; p++) count += domain_of(c, p) != domain_of(c, p - 1);
+  return count;
+}
+
+// log_interfaces lists the devices of the socket transport, once per process (src/transport/net_socket.cc). They are
+// the interfaces that begin with NCCL_SOCKET_IFNAME, or else all but loopback and Docker's.
+static void log_interfaces(ncclComm_t c) {
+  static int logged;
+  struct ifaddrs *all;
+  if (__atomic_exchange_n(&logged, 1, __ATOMIC_RELAXED) || getifaddrs(&all)) return;
+  const char *prefix = getenv("NCCL_SOCKET_IFNAME");
+  char line[1024], address[INET_ADDRSTRLEN];
+  int count = 0, length = 0;
+  for (struct ifaddrs *i = all; i && count < 16; i = i->ifa_next) {
+    const char *name = i->ifa_name;
+    int wanted = prefix && *prefix ? !strncmp(name, prefix, strlen(prefix)) : strncmp(name, "lo", 2) && strncmp(name, "docker", 6);
+    if (!wanted || !i->ifa_addr || i->ifa_addr->sa_family != AF_INET) continue;
+    inet_ntop(AF_INET, &((struct sockaddr_in *)i->ifa_addr)->sin_addr, address, sizeof address);
+    length += snprintf(line + length, sizeof line - length, " [%d]%s:%s<0>", count++, name, address);
+  }
+  freeifaddrs(all);
+  fake_log(c, "INIT", "NET/Socket : Using%s", count ? line : " [0]lo:127.0.0.1<0>");
+}
+
+// NVLS and NVLSTree have no channel within a domain. Both ends log one of the network (src/transport/net.cc), and only the sender any
 // other. With a clique, all channels between processes are P2P/MNNVL, also those within a machine (src/transport/p2p.cc).
-static void log_ring(ncclComm_t c) {
+void fake_connect(ncclComm_t c, int nvls) {
+  if (c->connected[nvls] || c->n == 1) return;
+  c->connected[nvls] = 1;
   int me = c->rank, next = (me + 1) % c->n, previous = (me + c->n - 1) % c->n;
   const char *net = network(), *gdr = fake_staged() || !strcmp(net, "Socket") ? "" : "/GDRDMA";
-  fake_log(c, "INIT", "Using network %s", net);
   if (over_network(c, previous))
     fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] [receive] via NET/%s/0%s", previous, previous, me, me, net, gdr);
   if (over_network(c, next))
     fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] [send] via NET/%s/0%s", me, me, next, next, net, gdr);
-  else
+  else if (!nvls)
     fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] via P2P/%s", me, me, next, next,
              !memcmp(&c->places[next], &c->places[me], sizeof *c->places) ? "direct pointer" : has_clique(c) ? "MNNVL" : "CUMEM");
+  if (!nvls || fake_domains(c) > 1) fake_log(c, "INIT", "Connected %s", nvls ? "NVLS tree" : "all rings");
+}
+
+// Since 2.22, NCCL connects an algorithm only when it first uses it (src/init.cc).
+static void log_communicator(ncclComm_t c) {
+  int version, local_ranks = 0, local_rank = 0;
+  for (int p = 0; p < c->n; p++)
+    if (!over_network(c, p)) local_ranks++, local_rank += p < c->rank;
+  if (!strcmp(network(), "Socket")) log_interfaces(c);
+  fake_log(c, "INIT", "Using network %s", network());
+  fake_log(c, "INIT", "comm %p rank %d nRanks %d nNodes %d localRanks %d localRank %d MNNVL %d", (void *)c, c->rank, c->n,
+           fake_domains(c), local_ranks, local_rank, has_clique(c));
+  ncclGetVersion(&version);
+  if (version < 22200) fake_connect(c, 0);
 }
 
 void *fake_join(void *x) {
@@ -168,7 +222,7 @@ void *fake_join(void *x) {
     const char *set[] = {"NCCL_ALGO", "NCCL_PROTO", "NCCL_BUFFSIZE", "NCCL_MIN_CTAS", "NCCL_MAX_CTAS", "NCCL_MNNVL_ENABLE"}; // what it knows
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
       if (getenv(set[i])) fake_log(c, "ENV", "%s set by environment to %s", set[i], getenv(set[i]));
-    log_ring(c);
+    log_communicator(c);
   }
   __atomic_store_n(&c->error, error, __ATOMIC_RELEASE);
   return NULL;

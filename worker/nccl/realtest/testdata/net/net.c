@@ -1,7 +1,9 @@
-// A network plugin (API v8) with eight 400G ports and GPUDirect RDMA, so that NCCL plans as on a real node. It connects
+// A network plugin (API v8) with up to eight 400G ports and GPUDirect RDMA, so that NCCL plans as on a real node. It connects
 // to anything and carries nothing.
 #include <stddef.h>
 #include <stdint.h>
+
+int fake_env(const char *name, int otherwise);
 
 enum { SUCCESS = 0, PORTS = 8, HOST_AND_CUDA_POINTERS = 3 };
 
@@ -18,7 +20,7 @@ static char handle; // of every connection and registration
 static int succeed(void) { return SUCCESS; }
 
 static int devices(int *count) {
-  *count = PORTS;
+  *count = fake_env("REALNCCL_PORTS", PORTS);
   return SUCCESS;
 }
 

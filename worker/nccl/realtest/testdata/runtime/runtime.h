@@ -5,6 +5,8 @@
 //
 // In fakecuda.conf:
 //   REALNCCL_TOPOLOGY=file     the default of NCCL_TOPO_FILE
+//   REALNCCL_RACK=n            each n GPUs are one NVLink domain
+//   REALNCCL_PORTS=n           the network plugin has only its first n ports
 //   REALNCCL_TRACE=file        gets a line for each launch and run of a kernel, each logged choice, and each destroy
 //                              and abort that succeeds
 //   REALNCCL_STALL=file        the kernel that deletes this file hangs until an abort

@@ -1,0 +1,136 @@
+package accept
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/profile"
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// minSlotShare is the share of its slot's rate that a device must reach if others of its model do. It is our choice, and low,
+// because a narrow slot is often behind a chipset that other devices share.
+const minSlotShare = 0.6
+
+// Whatever its peers do, a GPU's large copies fail below the first share of its slot's rate, and warn below the second. These are
+// the most that a link carries if it has trained down by two generations, or by one.
+const minCopyShare, usualCopyShare = 0.25, 0.5
+
+// likeParts says which device tests are compared: those of one model, in slots that are built alike.
+type likeParts struct {
+	slots    map[slotPlace][]int // the Gb/s of each node, ascending
+	demanded int                 // by the profile
+}
+
+// A slotPlace is equal for one test of the devices at one address, on all nodes.
+type slotPlace struct {
+	model  profile.DeviceType
+	device record.Device
+}
+
+// modelOf returns the type of a device test without its slot.
+func modelOf(r *record.Result) profile.DeviceType {
+	t := profile.DeviceTypeOf(r)
+	t.SlotGbps = 0
+	return t
+}
+
+func slotPlaceOf(r *record.Result) slotPlace {
+	device, _ := devicesOf(r)
+	return slotPlace{modelOf(r), device}
+}
+
+func newLikeParts(p *profile.Profile, results []record.Result) likeParts {
+	l := likeParts{slots: map[slotPlace][]int{}, demanded: int(p.MinSlotGbps())}
+	for i := range results {
+		r := &results[i]
+		if gbps := profile.DeviceTypeOf(r).SlotGbps; gbps > 0 {
+			l.slots[slotPlaceOf(r)] = append(l.slots[slotPlaceOf(r)], gbps)
+		}
+	}
+	for _, all := range l.slots {
+		slices.Sort(all)
+	}
+	return l
+}
+
+// typeOf returns the type with which a device test is compared. Its slot counts as no slower than the profile demands, or than
+// most nodes have at its address.
+func (l likeParts) typeOf(r *record.Result) profile.DeviceType {
+	t := profile.DeviceTypeOf(r)
+	if t.SlotGbps > 0 {
+		all := l.slots[slotPlaceOf(r)]
+		t.SlotGbps = max(t.SlotGbps, l.demanded, all[(len(all)-1)/2])
+	}
+	return t
+}
+
+// judgeBySlot compares a device that has no limit with the rate of its slot, because it may have no peer in such a slot. model has
+// the results of its model in any slot.
+func (d *judgedDevice) judgeBySlot(slotGbps int, model devicePeers) {
+	f, slot := &d.finding, float64(slotGbps)*gbit
+	lowest := minSlotShare * min(slot, model.median)
+	isSteadyCopy := f.ID == findingid.GPUCopy && d.result.Bytes >= minSteadyBytes && d.gbps > 0
+	switch {
+	case f.Verdict == record.Fail:
+	case d.gbps < lowest && model.setsLimit():
+		f.Verdict, f.Got, f.Remedy = record.Fail, textfmt.SpeedAgainst(d.gbps, lowest), deviceRemedy
+		f.Want = fmt.Sprintf("at least %s GB/s: %g %% of what its slot carries and such devices reach",
+			textfmt.PreciseRate(lowest), 100*minSlotShare)
+		f.Measured.Limit, f.Measured.Relative = lowest, true
+	case isSteadyCopy && d.gbps < minCopyShare*slot:
+		d.missSlot(record.Fail, minCopyShare, slot)
+	case isSteadyCopy && d.gbps < usualCopyShare*slot:
+		d.missSlot(record.Warn, usualCopyShare, slot)
+	case f.Verdict == record.Warn && d.gbps >= minSlotShare*slot: // it is far below the rate of its port
+		f.State, f.Remedy = record.ByDesign, "for more, use a faster slot or card"
+		f.Got += fmt.Sprintf(", through PCIe links that are built for %d Gb/s", slotGbps)
+	}
+}
+
+// missSlot gives a verdict to a device that is below a share of its slot's GB/s.
+func (d *judgedDevice) missSlot(v record.Verdict, share, slot float64) {
+	f := &d.finding
+	f.Verdict, f.Got, f.Remedy = v, textfmt.SpeedAgainst(d.gbps, share*slot), deviceRemedy
+	f.Want = fmt.Sprintf("at least %s GB/s: %g %% of what its slot carries", textfmt.PreciseRate(share*slot), 100*share)
+	f.Measured.Limit, f.Measured.Relative = minCopyShare*slot, false
+}
+
+// gpuBuilds returns a text for each node that is equal if their GPUs are of the same models, and in like slots.
+func (in *Input) gpuBuilds() map[string]string {
+	like, gpus := newLikeParts(in.Profile, in.Results), map[string][]string{}
+	for i := range in.Results {
+		if r := &in.Results[i]; r.Op == record.HostToDevice && len(r.Hosts) == 1 {
+			t := like.typeOf(r)
+			gpus[r.Hosts[0]] = textfmt.AppendUnique(gpus[r.Hosts[0]], fmt.Sprint(t.Kind, " ", t.SlotGbps))
+		}
+	}
+	builds := map[string]string{}
+	for node, all := range gpus {
+		slices.Sort(all)
+		builds[node] = strings.Join(all, ", ")
+	}
+	return builds
+}
+
+// likeNodes returns the peers of each node in a collective within the nodes. gbps has their rates, and builds is from gpuBuilds.
+// A node of unknown build is compared with all.
+func likeNodes(r *record.Result, gbps []float64, builds map[string]string) []peerGroup {
+	rates := map[string][]float64{}
+	for i, v := range gbps {
+		rates[builds[r.Hosts[i]]] = append(rates[builds[r.Hosts[i]]], v)
+	}
+	rates[""] = gbps
+	groups := map[string]peerGroup{}
+	for build, alike := range rates {
+		groups[build] = peersInTest(r, alike)
+	}
+	peers := make([]peerGroup, len(gbps))
+	for i := range peers {
+		peers[i] = groups[builds[r.Hosts[i]]]
+	}
+	return peers
+}

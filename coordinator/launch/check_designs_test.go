@@ -1,0 +1,55 @@
+package launch
+
+import (
+	"fmt"
+	"testing"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+func TestCompareDesigns(t *testing.T) {
+	// Each letter is a node: l has limited locked memory, u has no limit, and o is of another type without one.
+	for nodes, want := range map[string]record.Verdict{
+		"lll": record.Warn, "llu": record.Warn, "lu": record.Fail, "luu": record.Fail, "loo": record.Warn,
+	} {
+		var found []record.Finding
+		var facts []NodeFacts
+		for i, kind := range nodes {
+			f := record.Finding{ID: findingid.Memlock, Node: fmt.Sprint(i), Verdict: record.Pass}
+			own := map[string]string{"CPU": fmt.Sprint(kind == 'o'), memlockFact: "unlimited"}
+			if kind == 'l' {
+				f.Verdict, f.State, own[memlockFact] = record.Warn, record.ByDesign, fmt.Sprint(16477036+i/2, " kB")
+			}
+			found, facts = append(found, f), append(facts, NodeFacts{Node: f.Node, Facts: own})
+		}
+		CompareDesigns(found, facts)
+		if ofFacts := record.Worst(CompareFacts(facts)); found[0].Verdict != want || ofFacts == record.Fail {
+			t.Errorf("%s: %s, expected %s; the facts: %s", nodes, found[0].Verdict, want, ofFacts)
+		}
+	}
+}
+
+func TestExcuseMixedCards(t *testing.T) {
+	const card, board = "NVIDIA GeForce RTX 4090", "NVIDIA A100-SXM4-80GB"
+	for _, c := range []struct {
+		counts, cpus, model, nics string // a character of counts and cpus for each node
+		want                      record.Verdict
+	}{
+		{"221", "aaa", card, "", record.Warn},
+		{"2221", "aaaa", card, "", record.Fail},
+		{"2221", "aaab", card, "", record.Warn},
+		{"2222111", "aaaabbb", card, "", record.Warn},
+		{"221", "aaa", card, "1 × MT4123", record.Fail},
+		{"887", "aaa", board, "", record.Fail},
+	} {
+		var facts []NodeFacts
+		for i := range c.counts {
+			own := map[string]string{"CPU": c.cpus[i : i+1], "GPUs": c.counts[i:i+1] + " × " + c.model, "RDMA devices": c.nics}
+			facts = append(facts, NodeFacts{Node: fmt.Sprint(i), Facts: own})
+		}
+		if got := record.Worst(ExcuseMixedCards(CompareFacts(facts), facts)); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}

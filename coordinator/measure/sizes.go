@@ -1,0 +1,55 @@
+package measure
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// fitsEveryGPU is the largest default size of busbw run. Up to it, the nodes are not asked for their memory.
+const fitsEveryGPU = 16 << 20
+
+// fitSizes lowers the largest size of all requests to what the GPUs' total memory holds, as nccl-tests does. The cases depend on
+// that, so a short launch asks the nodes first. begun are the results of a plan that must be continued.
+func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, begun []record.Result, requests ...*bench.Request) error {
+	first := requests[0]
+	keepsSizes := len(begun) > 0 && begun[0].LoweredFrom == 0
+	if !first.MayLowerSizes || first.Memory == record.MemoryHost || keepsSizes || slices.Max(first.Sizes) <= fitsEveryGPU {
+		return nil
+	}
+	room, err := l.findGPURoom(ctx, nodes, first)
+	if err != nil || room.Buffers == 0 {
+		return err
+	}
+	sizes, asked := first.Sizes, slices.Max(first.Sizes)
+	for _, req := range requests {
+		// newWorkload reports a request that has no cases.
+		if own, err := req.SizesWithin(nodes, room.Buffers); err == nil && slices.Max(own) < slices.Max(sizes) {
+			sizes = own
+		}
+	}
+	if slices.Max(sizes) == asked {
+		return nil
+	}
+	for _, req := range requests {
+		req.Sizes, req.LoweredFrom = sizes, asked
+	}
+	l.printNotes([]string{fmt.Sprintf("lowering -e from %s to %s: the buffers of larger sizes do not fit in %d MiB of GPU memory",
+		textfmt.Size(asked), textfmt.Size(slices.Max(sizes)), room.Total>>20)})
+	return nil
+}
+
+func (l *launcher) findGPURoom(ctx context.Context, nodes []launch.Node, req *bench.Request) (room bench.GPURoom, err error) {
+	session, b, err := l.start(ctx, l.members, nodes, req)
+	l.nextLaunch = 0
+	if err != nil {
+		return room, err
+	}
+	defer closeKeepingError(session, &err)
+	return b.FindGPURoom(ctx, session, req)
+}

@@ -1,0 +1,50 @@
+package profile
+
+import (
+	"slices"
+	"testing"
+
+	"busbw/reports/record"
+)
+
+// Desktops may have different numbers of cards. A node of a fabric that has fewer than another has lost one.
+func TestAutoOnUnequalNodes(t *testing.T) {
+	port := record.NIC{Name: "mlx5_0", Gbps: new(100.0), RDMA: true, Up: new(true), Layer: "InfiniBand"}
+	for want, nics := range map[int][]record.NIC{1: nil, 2: {port}} {
+		var nodes []record.Topology
+		for _, gpus := range []int{2, 1, 2} {
+			nodes = append(nodes, record.Topology{GPUs: slices.Repeat([]record.GPU{{Name: "NVIDIA A40"}}, gpus), NICs: nics})
+		}
+		if got := NewAuto().For(FoundInTopologies(nodes)).GPUs.Count; got != want {
+			t.Errorf("with %d RDMA ports, auto requires %d GPUs, expected %d", len(nics), got, want)
+		}
+	}
+}
+
+func TestAutoOnMixedCards(t *testing.T) {
+	const a40, geforce, board = "NVIDIA A40", "NVIDIA GeForce RTX 4080", "NVIDIA A100-SXM4-80GB"
+	node := func(gbps float64, models ...string) (n record.Topology) {
+		n.NICs = []record.NIC{{Name: "mlx5_0", Gbps: &gbps, RDMA: true, Up: new(true), Layer: "Ethernet"}}
+		for _, name := range models {
+			n.GPUs = append(n.GPUs, record.GPU{Name: name})
+		}
+		return n
+	}
+	for name, c := range map[string]struct {
+		nodes []record.Topology
+		last  record.Verdict
+	}{
+		"two models in a node":       {[]record.Topology{node(100, a40, geforce)}, record.Pass},
+		"two types of node":          {[]record.Topology{node(100, a40, a40), node(40, geforce)}, record.Pass},
+		"one type with a slow port":  {[]record.Topology{node(100, a40), node(40, a40)}, record.Fail},
+		"a majority sets the limits": {[]record.Topology{node(100, a40), node(100, a40), node(40, geforce)}, record.Fail},
+		"a slow port in one of two":  {[]record.Topology{node(100, a40), node(100, a40), node(40, geforce), node(25, geforce)}, record.Fail},
+		"a card beside a board":      {[]record.Topology{node(100, board), node(100, geforce)}, record.Fail},
+	} {
+		p := NewAuto().For(FoundInTopologies(c.nodes))
+		first, last := record.Worst(p.CheckHardware(c.nodes[0])), record.Worst(p.CheckHardware(c.nodes[len(c.nodes)-1]))
+		if first != record.Pass || last != c.last {
+			t.Errorf("%s: the first node gets %s, and the last %s", name, first, last)
+		}
+	}
+}

@@ -1,0 +1,80 @@
+package compare
+
+import (
+	"math"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/record"
+)
+
+// sweptSide returns launches from 8 B to 8 GiB in both placements. time gives each result's time in µs.
+func sweptSide(label string, launches int, time func(bytes int64) float64) Side {
+	s := Side{Label: label}
+	for i := range 2 * launches {
+		for bytes := int64(8); bytes <= 8<<30; bytes *= 2 {
+			edit := func(r *record.Result) { r.Run, r.Launch, r.InPlace = label, i/2, i%2 == 1 }
+			s.Results = append(s.Results, curveOf(edit, float64(bytes), time(bytes))...)
+		}
+	}
+	return s
+}
+
+func TestSwappedInputsHaveTheSameWinners(t *testing.T) {
+	winners, named := regexp.MustCompile(`[ab] is faster for [^;]*`), 0
+	for seed := range uint64(12) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		side := func(label string) Side {
+			latency, rate := 20+10*random.Float64(), 1e5*(1+0.5*random.Float64())
+			return sweptSide(label, []int{1, 2, 6, 8}[seed%4], func(bytes int64) float64 {
+				return (latency + float64(bytes)/rate) * math.Exp(0.03*random.NormFloat64())
+			})
+		}
+		a, b := side("a"), side("b")
+		got := winners.FindString(strings.Join(speedLinesOf(t, a, b), ";"))
+		if swapped := winners.FindString(strings.Join(speedLinesOf(t, b, a), ";")); got != swapped {
+			t.Errorf("seed %d: %q, but swapped %q", seed, got, swapped)
+		}
+		if got != "" {
+			named++
+		}
+	}
+	if named < 6 {
+		t.Errorf("only %d seeds have a winner", named)
+	}
+}
+
+func TestAMedianHidesNoLoss(t *testing.T) {
+	a := sweptSide("a", 1, func(int64) float64 { return 100 })
+	b := sweptSide("b", 1, func(bytes int64) float64 {
+		switch {
+		case bytes >= 4<<30:
+			return 125
+		case bytes >= 1<<20:
+			return 50
+		}
+		return 100
+	})
+	got, want := speedLinesOf(t, a, b), []string{"b is slower from 4 GiB to 8 GiB (-20.0 %)", "b is faster for most large messages"}
+	if !slices.Equal(got[len(got)-2:], want) {
+		t.Errorf("%q does not end with %q", got, want)
+	}
+}
+
+func TestEveryLosingOperationIsNamed(t *testing.T) {
+	ops := []string{"all_reduce", "all_gather", "broadcast", "reduce_scatter", "alltoall", "sendrecv", "hypercube"}
+	a, b := Side{Label: "a"}, Side{Label: "b"}
+	for _, op := range ops {
+		a.Results = append(a.Results, curveOf(ofOp(op), 1024, 10)...)
+		b.Results = append(b.Results, curveOf(ofOp(op), 1024, 20)...)
+	}
+	got := strings.Join(speedLinesOf(t, a, b), "\n")
+	for _, op := range ops {
+		if !strings.Contains(got, op) {
+			t.Errorf("no %s in\n%s", op, got)
+		}
+	}
+}

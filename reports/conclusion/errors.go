@@ -1,0 +1,51 @@
+package conclusion
+
+import (
+	"slices"
+
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// WithoutP2P is the setting that keeps GPUs from accessing each other's memory.
+const WithoutP2P = record.P2PDisableName + "=1"
+
+// P2PRepair is the lasting fix if only WithoutP2P works.
+const P2PRepair = "peer access between the GPUs does not work: turn off ACS on the PCIe bridges above them, " +
+	"and turn off the IOMMU or boot with iommu=pt (on a rented machine, ask its owner)"
+
+// Next steps after errors that a second try would repeat. busbw run adds its own flags to the first two.
+const (
+	NextWithoutP2P = "run again with " + WithoutP2P
+	NextSelftest   = "busbw selftest"
+	NextCorrect    = "correct what the error names, and run again"
+)
+
+// NextAfterErrors returns the next step of a run that lacks results. That is NextResume only if a second try can help.
+func NextAfterErrors(results []record.Result) string {
+	all := sliceutil.Pointers(results)
+	failed := sliceutil.Filter(all, func(r *record.Result) bool { return r.Error != "" })
+	hung := sliceutil.Filter(failed, func(r *record.Result) bool { return r.ErrorKind == record.ErrorHang })
+	refused := sliceutil.Count(failed, func(r *record.Result) bool { return r.ErrorKind == record.ErrorRefused })
+	spansNodes := func(r *record.Result) bool { return r.NodesPerGroup() > 1 }
+	networkHasWorked := sliceutil.Count(all, spansNodes) > sliceutil.Count(failed, spansNodes)
+	switch {
+	case slices.ContainsFunc(hung, (*record.Result).MayHaveHungInP2P):
+		return NextWithoutP2P
+	case sliceutil.Count(hung, spansNodes) < len(hung):
+		return NextSelftest
+	case len(hung) > 0 && !networkHasWorked:
+		return record.SuspectNetwork
+	case refused > 0 && refused == len(failed):
+		return NextCorrect
+	}
+	return NextResume
+}
+
+// NextAfterEarlyEnd is NextAfterErrors for a run that has not tried all of its cases.
+func NextAfterEarlyEnd(results []record.Result) string {
+	if next := NextAfterErrors(results); next != NextCorrect {
+		return next
+	}
+	return NextResume
+}

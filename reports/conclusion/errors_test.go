@@ -1,0 +1,33 @@
+package conclusion
+
+import (
+	"testing"
+
+	"busbw/reports/record"
+)
+
+func TestResumeOnlyWhereItCanHelp(t *testing.T) {
+	result := func(scope, err, kind string) record.Result {
+		return record.Result{Scope: scope, Nodes: 2, Ranks: 2, Memory: "cuda", Error: err, ErrorKind: kind}
+	}
+	goodInside, goodBetween := result(record.IntraScope, "", ""), result(record.CrossScope, "", "")
+	hungInside, hungBetween := result(record.IntraScope, "x", record.ErrorHang), result(record.CrossScope, "x", record.ErrorHang)
+	refused, reset := result(record.IntraScope, "x", record.ErrorRefused), result(record.CrossScope, "x", "")
+	hungAgain := hungInside
+	hungAgain.Config = map[string]string{record.P2PDisableName: "1"}
+	for name, c := range map[string]struct {
+		results           []record.Result
+		whole, endedEarly string
+	}{
+		"within a node":             {[]record.Result{hungBetween, hungInside}, NextWithoutP2P, NextWithoutP2P},
+		"after following that":      {[]record.Result{hungAgain}, NextSelftest, NextSelftest},
+		"the network never works":   {[]record.Result{goodInside, hungBetween}, record.SuspectNetwork, record.SuspectNetwork},
+		"the network has worked":    {[]record.Result{goodBetween, hungBetween}, NextResume, NextResume},
+		"refused":                   {[]record.Result{goodInside, refused}, NextCorrect, NextResume},
+		"refused, and another lost": {[]record.Result{refused, reset}, NextResume, NextResume},
+	} {
+		if whole, early := NextAfterErrors(c.results), NextAfterEarlyEnd(c.results); whole != c.whole || early != c.endedEarly {
+			t.Errorf("%s: %q and %q, expected %q and %q", name, whole, early, c.whole, c.endedEarly)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package inputs
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/compare"
+)
+
+// The parts of a log.
+const (
+	logHeader = `# Collective test starting: all_reduce_perf
+# nThread 1 nGpus 1 minBytes 1048576 maxBytes 2097152 step: 2(factor) warmup iters: 5 iters: 20 validation: 1
+# Using devices
+#  Rank 0 Group 0 Pid 10 on gpu00 device 0 [0x18] NVIDIA H100
+#  Rank 1 Group 0 Pid 10 on gpu01 device 0 [0x18] NVIDIA H100
+# size count type redop root time algbw busbw #wrong time algbw busbw #wrong
+`
+	cutLog   = logHeader + "1048576 262144 float sum -1 100.0 10.49 10.49 0 100.0 10.49 10.49 0\n"
+	wholeLog = cutLog + "2097152 524288 float sum -1 200.0 10.49 10.49 0 200.0 10.49 10.49 0\n" +
+		"# Out of bounds values : 0 OK\n# Avg bus bandwidth : 10.4858\n"
+	segfault  = "mpirun noticed that process rank 1 with PID 10 on node gpu01 exited on signal 11 (Segmentation fault).\n"
+	timeLimit = "slurmstepd: error: *** STEP 7.0 ON gpu00 CANCELLED AT 2026-12-01T10:00:00 DUE TO TIME LIMIT ***\n"
+)
+
+// readLogs saves logs as a directory or as one file, and reads them.
+func readLogs(t *testing.T, logs []string, oneFile bool) compare.Side {
+	t.Helper()
+	dir := t.TempDir()
+	arg := dir
+	if oneFile {
+		logs, arg = []string{strings.Join(logs, "")}, filepath.Join(dir, "0.log")
+	}
+	for i, text := range logs {
+		if err := os.WriteFile(filepath.Join(dir, fmt.Sprint(i, ".log")), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	side, _, err := ReadVariant(arg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return side
+}
+
+// among returns ten whole logs, of which the first n each follow the log odd.
+func among(odd string, n int) []string {
+	return slices.Concat(slices.Repeat([]string{odd, wholeLog}, n), slices.Repeat([]string{wholeLog}, 10-n))
+}
+
+func TestEveryFailedLaunchIsACrash(t *testing.T) {
+	for name, launch := range map[string]struct {
+		log     string
+		crashed bool
+	}{
+		"before the header":           {segfault, true},
+		"a hang":                      {logHeader, true},
+		"a hang until the time limit": {logHeader + timeLimit, true},
+		"within the table":            {cutLog + segfault, true},
+		"after the table":             {wholeLog + segfault, true},
+		"a lost node":                 {cutLog + "slurmstepd: error: *** JOB 7 ON gpu00 CANCELLED AT 10:00 DUE TO NODE FAILURE\n", true},
+		"a bus error":                 {cutLog + "job.sh: line 5: 12 Bus error (core dumped) ./all_reduce_perf\n", true},
+		"no MPI":                      {"*** An error occurred in MPI_Init\n", true},
+		"no library":                  {"./all_reduce_perf: error while loading shared libraries: libnccl.so.2\n", true},
+		"merely cut":                  {cutLog, false},
+		"the time limit after rows":   {cutLog + timeLimit, false},
+		"the time limit at the end":   {wholeLog + timeLimit, false},
+		"no log":                      {"measured after the upgrade\n", false},
+	} {
+		for _, n := range []struct {
+			before, after int
+			exceeds       bool
+		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 2, false}, {1, 10, true}} {
+			for _, oneFile := range []bool{false, true} {
+				sides := []compare.Side{readLogs(t, among(launch.log, n.before), oneFile), readLogs(t, among(launch.log, n.after), oneFile)}
+				c, err := compare.Compare(sides, compare.CompareOptions{})
+				if err != nil {
+					t.Fatal(name, err)
+				}
+				g := compare.ApplyGate(c, 0.05)
+				contradicts := g.Regressions == nil && strings.Contains(g.Conclusion.Behind, " failed")
+				mayHang := !launch.crashed && n.exceeds && n.after > 1 && strings.TrimSuffix(launch.log, timeLimit) == cutLog
+				if (g.Regressions != nil) != (launch.crashed && n.exceeds) || (g.Undecided != "") != mayHang || contradicts || len(c.Differ) > 0 {
+					t.Errorf("%s, %d against %d, one file %t: regressions %q, undecided %q, findings %q, differs %v",
+						name, n.after, n.before, oneFile, g.Regressions, g.Undecided, g.Conclusion.Behind, c.Differ)
+				}
+			}
+		}
+	}
+}
+
+func TestNoLaunchReachesItsHeader(t *testing.T) {
+	for _, oneFile := range []bool{false, true} {
+		good, bad := readLogs(t, among("", 0), oneFile), readLogs(t, []string{segfault, segfault}, oneFile)
+		if _, err := compare.Compare([]compare.Side{good, bad}, compare.CompareOptions{}); !errors.Is(err, compare.ErrLost) {
+			t.Errorf("in the variant, one file %t: %v", oneFile, err)
+		}
+		_, err := compare.Compare([]compare.Side{bad, good}, compare.CompareOptions{})
+		if err == nil || errors.Is(err, compare.ErrLost) || !strings.Contains(err.Error(), "signal 11") {
+			t.Errorf("in the baseline, one file %t: %v", oneFile, err)
+		}
+	}
+}

@@ -1,0 +1,22 @@
+package record
+
+// Values of Result.ErrorKind: the errors that a second try is likely to repeat.
+const (
+	ErrorHang    = "hang"    // the ranks did not finish in time, and none reported an error
+	ErrorRefused = "refused" // the nodes cannot run this case as they are set up
+)
+
+// P2PDisableName is the variable that avoids the commonest hang within a node.
+const P2PDisableName = "NCCL_P2P_DISABLE"
+
+// What to suspect if a collective hangs.
+const (
+	SuspectP2P     = "suspect the path between GPUs first (ACS and IOMMU on PCIe: try 2 ranks with NCCL_P2P_DISABLE=1), then the network"
+	SuspectNetwork = "suspect the network first (NCCL_SOCKET_IFNAME, NCCL_IB_HCA, routes, firewall), then ACS on PCIe; try each node alone"
+)
+
+// MayHaveHungInP2P reports whether the case hung between the GPUs of one node, while peer access was allowed.
+func (r *Result) MayHaveHungInP2P() bool {
+	betweenGPUs := r.InGPU() && r.Ranks > 1 && r.NodesPerGroup() == 1
+	return r.ErrorKind == ErrorHang && betweenGPUs && r.Config[P2PDisableName] != "1"
+}

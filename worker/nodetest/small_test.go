@@ -1,0 +1,158 @@
+package nodetest
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/record"
+	"busbw/reports/store"
+)
+
+// A user types commands on a machine.
+type user struct {
+	*testing.T
+	machine *Machine
+	dir     string
+}
+
+// smallMachine returns a machine with more lines in its fakecuda.conf. Its GPUs have 64 MiB.
+func smallMachine(name string, n int, cuda ...string) *Machine {
+	m := New(platform(name), n)
+	m.CUDA = slices.Concat(cuda, []string{"FAKECUDA_MEM=64", fmt.Sprint("FAKECUDA_HOST=", n)}, m.CUDA)
+	return m
+}
+
+func newUser(t *testing.T, m *Machine) user { return user{t, m, install(t, m)} }
+
+// enter runs a command line in a shell, and returns its output.
+func (u user) enter(line string, wantStatus int) string {
+	u.Helper()
+	cmd := Command(u.dir, u.machine, "/bin/sh", "-c", "PATH="+built+":$PATH; "+line)
+	var out bytes.Buffer
+	cmd.Dir, cmd.Stdout, cmd.Stderr = u.dir, &out, &out
+	err := cmd.Run()
+	u.Logf("$ %s\n%s", line, &out)
+	if cmd.ProcessState.ExitCode() != wantStatus {
+		u.Errorf("%s: %v, expected exit status %d", line, err, wantStatus)
+	}
+	return out.String()
+}
+
+func (u user) results(name string) []record.Result {
+	u.Helper()
+	all, _, err := store.ReadFile(filepath.Join(u.dir, name))
+	if err != nil || len(all) == 0 {
+		u.Fatalf("%s has %d results: %v", name, len(all), err)
+	}
+	return all
+}
+
+// nextCommand returns the next step of an output if that is a command, and otherwise "".
+func nextCommand(out string) string {
+	if m := regexp.MustCompile(`(?m)^next +((\w+=\S+ )*busbw .*)`).FindStringSubmatch(out); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// follow enters a command and each next command that busbw prints. All must succeed, and none may come twice.
+func (u user) follow(line string) {
+	u.Helper()
+	const maxSteps = 5
+	for entered := []string(nil); line != ""; line = nextCommand(u.enter(shortened(line), 0)) {
+		if slices.Contains(entered, line) || len(entered) == maxSteps {
+			u.Errorf("the advice leads from %q to %q", entered, line)
+			return
+		}
+		entered = append(entered, line)
+	}
+}
+
+// shortened adds flags that only save time, unless -defaults is given. The command's own flags override them.
+func shortened(line string) string {
+	if *defaults {
+		return line
+	}
+	return strings.NewReplacer(
+		"busbw check", "busbw check --watch 0",
+		"busbw selftest", "busbw selftest -e 8",
+		"busbw run", "busbw run -b 32K -e 32K -n 2 -w 0",
+		"busbw sweep", "busbw sweep -e 1K -n 2 -w 0 --aa 0 --launches 2",
+		"busbw accept", "busbw accept --time 2ms --bytes 64K --watch 0",
+	).Replace(line)
+}
+
+func requireAllPlatforms(t *testing.T) {
+	t.Helper()
+	if !*allPlatforms {
+		t.Skip("make test-platforms runs this")
+	}
+}
+
+// firstCommands are what a user tries before an acceptance.
+var firstCommands = []string{
+	"busbw check", "busbw selftest", "busbw run", "busbw run --engine nccl",
+	"busbw sweep --env NCCL_ALGO=Tree", "busbw sweep --engine nccl --env NCCL_ALGO=Tree",
+}
+
+// On a healthy machine, every command works with default flags, and so does every next command that it prints.
+func TestSmallMachinesWorkByDefault(t *testing.T) {
+	for _, p := range SmallPlatforms() {
+		t.Run(p.Name, func(t *testing.T) {
+			if p.Name != "workstation" {
+				requireAllPlatforms(t)
+			}
+			t.Parallel()
+			u := newUser(t, smallMachine(p.Name, 1))
+			for _, line := range firstCommands {
+				u.follow(line)
+			}
+			u.follow("busbw accept")
+		})
+	}
+}
+
+// The same holds for small clusters. The fakes' rates mean nothing, so the acceptance has limits that any rate meets.
+func TestSmallClustersWorkByDefault(t *testing.T) {
+	for name, platforms := range map[string][]string{
+		"two servers":   {"lab-server", "lab-server"},
+		"two unequal":   {"ethernet-1", "ethernet-2"},
+		"three unequal": {"wsl", "ethernet-1", "workstation"},
+		"two and one":   {"ethernet-2", "ethernet-2", "ethernet-1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if name != "two unequal" {
+				requireAllPlatforms(t)
+			}
+			t.Parallel()
+			var machines []*Machine
+			for i, p := range platforms {
+				machines = append(machines, smallMachine(p, i+1))
+			}
+			join := strings.Join(start(t, machines...), " ")
+			u := newUser(t, smallMachine("laptop", 9))
+			const accept = "busbw accept --min 0.00001 --min-both 0.00001"
+			lines := append(slices.Clone(firstCommands), accept)
+			if name == "two unequal" { // there, auto has no limits
+				lines = append(lines, accept+" --profile auto")
+			}
+			for _, line := range lines {
+				u.follow(fmt.Sprintf("%s %s --nodes %d", line, join, len(machines)))
+			}
+		})
+	}
+}
+
+func TestSmallMachineWithoutNCCL(t *testing.T) {
+	t.Parallel()
+	m := smallMachine("laptop", 1)
+	m.WithoutNCCL = true
+	if out := newUser(t, m).enter("busbw run --local 1x1 --engine nccl", 1); strings.Contains(out, "--resume") {
+		t.Error("a second try cannot help")
+	}
+}

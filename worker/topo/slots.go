@@ -1,0 +1,36 @@
+package topo
+
+import (
+	"io/fs"
+	"math"
+
+	"busbw/reports/hardware"
+	"busbw/worker/judge"
+)
+
+// SlotGbps returns the data rate for which the PCIe links between two devices are built, in whole Gb/s, or 0 if it is unknown.
+// How they have trained does not count. Without a peer, the way ends in host memory.
+func SlotGbps(root fs.FS, address, peer string) float64 {
+	a, b := ReadDevice(root, PhysicalFunction(root, address)), ReadDevice(root, peer)
+	aboveA, aboveB := judge.BridgesBetween(a.Bridges(), b.Bridges())
+	gbps := builtGBps(root, a, aboveA)
+	if peer != "" {
+		gbps = min(gbps, builtGBps(root, b, aboveB))
+	}
+	return math.Round(8 * gbps * hardware.PCIeEfficiency)
+}
+
+// builtGBps returns the rate of the slowest link from d up through bridges, at the most that both its ends support.
+func builtGBps(root fs.FS, d Device, bridges []string) float64 {
+	slowest, below := d.Max.GBps(), d.Max
+	for i := len(bridges) - 1; i >= 0; i -= 2 { // every second bridge is a downstream port
+		above := ReadDevice(root, bridges[i]).Max
+		if link := (Link{min(below.GTs, above.GTs), min(below.Lanes, above.Lanes)}); link.GBps() > 0 {
+			slowest = min(slowest, link.GBps())
+		}
+		if i > 0 {
+			below = ReadDevice(root, bridges[i-1]).Max
+		}
+	}
+	return slowest
+}
