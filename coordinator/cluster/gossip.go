@@ -147,27 +147,6 @@ func (g *Gossip) Addr() string {
 	return net.JoinHostPort(n.Addr.String(), strconv.Itoa(int(n.Port)))
 }
 
-// Leave announces the departure and closes the ports. Members that miss the announcement find out by probing.
-func (g *Gossip) Leave() error {
-	g.stop()
-	// To the others, memberlist's Leave looks like a death, so announce it in the metadata first.
-	if text, err := g.self.leaving().encode(); err == nil && g.list.NumMembers() > 1 {
-		g.meta.Store(&text)
-		_ = g.list.UpdateNode(leaveTimeout)
-		_ = g.list.Leave(leaveTimeout)
-	}
-	return g.shutdown()
-}
-
-// shutdown closes the ports without an announcement.
-func (g *Gossip) shutdown() error {
-	g.stop()
-	return g.list.Shutdown()
-}
-
-// leaveTimeout limits each of Leave's two broadcasts.
-const leaveTimeout = time.Second
-
 // Members returns all known members, including this one, in node order.
 func (g *Gossip) Members() []Member {
 	g.mu.Lock()

@@ -98,9 +98,8 @@ func parseSeed(s string) (string, error) {
 	return net.JoinHostPort(s, strconv.Itoa(GossipPort)), nil
 }
 
-// NodeMeta, NotifyMsg and GetBroadcasts implement memberlist.Delegate. Only the metadata is broadcast.
+// NodeMeta and GetBroadcasts implement memberlist.Delegate. Only the metadata is broadcast.
 func (g *Gossip) NodeMeta(int) []byte           { return *g.meta.Load() }
-func (*Gossip) NotifyMsg([]byte)                {}
 func (*Gossip) GetBroadcasts(_, _ int) [][]byte { return nil }
 
 // A logFilter forwards memberlist's warnings and errors, with host names in place of member IDs.
