@@ -27,6 +27,7 @@ type (
 	Gap            = record.Gap
 	Gaps           = record.Gaps
 	CollectiveTest = record.CollectiveTest
+	TestID         = record.TestID
 	PairPorts      = record.PairPorts
 	RunnerUp       = record.RunnerUp
 	Pair           = record.Pair

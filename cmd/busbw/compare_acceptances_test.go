@@ -126,6 +126,47 @@ func TestCompareAfterAnUpgrade(t *testing.T) {
 	}
 }
 
+// editTests rewrites each test in the report of an acceptance.
+func editTests(t *testing.T, dir string, edit func(test map[string]any)) {
+	editReport(t, dir, func(report map[string]any) {
+		columns := report["node_table"].(map[string]any)["tests"].([]any)
+		for _, test := range append(columns, report["collectives"].([]any)...) {
+			edit(test.(map[string]any))
+		}
+	})
+}
+
+// A comparison prints the baseline's headings, so nothing may show that the variant has others.
+func TestAcceptancesAreJoinedByStoredFields(t *testing.T) {
+	t.Chdir(t.TempDir())
+	acceptInto(t, simulatedH100s(2), "nov")
+	if err := os.CopyFS("dec", os.DirFS("nov")); err != nil {
+		t.Fatal(err)
+	}
+	want, wantStatus := compareAs(compareFlags{format: "table"}, "nov", "dec")
+	expectSame := func(change string) {
+		if got, status := compareAs(compareFlags{format: "table"}, "nov", "dec"); got != want || status != wantStatus {
+			t.Errorf("%s: exit %d and\n%s\nexpected exit %d and\n%s", change, status, got, wantStatus, want)
+		}
+	}
+	tests := 0
+	editTests(t, "dec", func(test map[string]any) {
+		tests++
+		if test["id"] != nil || test["collective"] != nil {
+			test["name"], test["heading"] = "reworded", "reworded"
+		}
+	})
+	if joined := strings.Count(want, " 0.0 %"); joined != tests {
+		t.Errorf("%d of %d tests have a row of their own:\n%s", joined, tests, want)
+	}
+	expectSame("reworded")
+	editTests(t, "nov", func(test map[string]any) {
+		delete(test, "id")
+		delete(test, "collective")
+	})
+	expectSame("against a report of release 0.8")
+}
+
 // The stored acceptances measured the same tests.
 func TestCompareAcceptancesOfReleases(t *testing.T) {
 	t.Setenv("COLUMNS", "200")

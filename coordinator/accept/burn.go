@@ -116,7 +116,8 @@ func (g *burnedGPU) rateFinding(typical float64, peers int) record.Finding {
 		From:  "FP32 multiply-adds",
 		Value: fmt.Sprintf("lowest median of %s, after %s", textfmt.Count(len(g.recent), "reading"), g.slowestAfter.Round(time.Second)),
 	}}
-	f.Measured = record.Measured{Test: "compute rate", Unit: "TFLOP/s", Part: g.first.Device, Value: g.sustained / 1e3}
+	f.Measured = record.Measured{Test: "compute rate", Unit: "TFLOP/s", Part: g.first.Device, Value: g.sustained / 1e3,
+		ID: record.ComputeTest}
 	if peers < 2 {
 		f.Want = "no limit is known, and there is no other such GPU to compare"
 		return f

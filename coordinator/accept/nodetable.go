@@ -76,7 +76,7 @@ func hasColumn(m record.Measured) bool { return hasValue(m) && m.Test != "" }
 func columnOf(f *record.Finding) record.NodeTest {
 	m := &f.Measured
 	return record.NodeTest{Name: m.Test, Heading: m.Heading, Unit: m.Unit, AtMost: m.AtMost, Network: m.Network, Expected: f.Want,
-		Collective: m.Collective}
+		ID: m.ID, Collective: m.Collective}
 }
 
 func cellOf(f *record.Finding) *record.NodeCell {
@@ -144,7 +144,8 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 	for _, lv := range in.Pairs.Levels {
 		best := bestOfPorts(t, lv.Direction)
 		for i, node := range t.Nodes {
-			m := record.Measured{Test: "pairs, " + lv.Label(), Heading: "port, " + lv.Label(), Unit: "GB/s", Network: true}
+			m := record.Measured{Test: "pairs, " + lv.Label(), Heading: "port, " + lv.Label(), Unit: "GB/s", Network: true,
+				ID: portTest(lv.Direction)}
 			want := "slow is " + lv.Reasoning
 			if lv.Below || lv.Absolute > 0 && lv.Slow == lv.Absolute {
 				m.Limit, want = lv.Absolute, fmt.Sprintf("at least %s (%s)", textfmt.Speed(lv.Absolute), lv.Source())
@@ -162,6 +163,13 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 		}
 	}
 	return out
+}
+
+func portTest(direction pairs.Direction) record.TestID {
+	if direction == pairs.Both {
+		return record.PortBothWaysTest
+	}
+	return record.PortOneWayTest
 }
 
 // withFailedRate returns m with the bandwidth that a failure of the node states, so that a report has only one. The
@@ -238,7 +246,7 @@ func (g peerGroup) measured(test string, v float64) record.Measured {
 // set replaces that if it is the only one, or the only one that is missed.
 func deviceMeasured(r *record.Result, limit *profile.Limit, peers peerGroup) record.Measured {
 	m := peers.measured(deviceTestName(r), profile.DeviceGBps(r))
-	m.Part = r.Config[record.DeviceName]
+	m.ID, m.Part = record.DeviceTest(r.Op, r.InGPU()), r.Config[record.DeviceName]
 	if limit != nil && (m.Value < limit.Value() || !peers.isSlow(m.Value)) {
 		m.Limit, m.Relative = limit.Value(), false
 	}

@@ -11,15 +11,15 @@ import (
 	"busbw/reports/stats"
 )
 
-// WorstMeasured returns the lowest bandwidth of each test among the stored results of an acceptance, under the heading that its
-// report would use. It includes the tests that the report does not list, and has neither limits nor verdicts.
+// WorstMeasured returns the lowest bandwidth of each test among the stored results of an acceptance, named as its report
+// would name it. It includes the tests that the report does not list, and has neither limits nor verdicts.
 func WorstMeasured(results []record.Result) (worst []record.ClusterResult) {
 	at := map[record.NodeTest]int{}
 	add := func(m record.Measured) {
 		if !hasValue(m) {
 			return
 		}
-		test := record.NodeTest{Heading: m.Heading, Unit: "GB/s", Network: m.Network, Collective: m.Collective}
+		test := record.NodeTest{Heading: m.Heading, Unit: "GB/s", Network: m.Network, ID: m.ID, Collective: m.Collective}
 		if i, seen := at[test]; seen {
 			worst[i].Value = min(worst[i].Value, m.Value)
 			return
@@ -44,7 +44,7 @@ func bandwidthsOf(r *record.Result) (all []record.Measured) {
 		return nil
 	}
 	if r.Scope == record.DeviceScope {
-		return []record.Measured{{Heading: deviceTestName(r), Value: profile.DeviceGBps(r)}}
+		return []record.Measured{{ID: record.DeviceTest(r.Op, r.InGPU()), Heading: deviceTestName(r), Value: profile.DeviceGBps(r)}}
 	}
 	op, err := collectives.ParseOp(r.Op)
 	if err != nil || len(r.Seconds) == 0 {
@@ -81,7 +81,7 @@ func portBandwidths(results []record.Result) (all []record.Measured) {
 	}
 	for _, direction := range []pairs.Direction{pairs.OneWay, pairs.Both} {
 		for _, gbps := range slices.Concat(bestOfPorts(table, direction)...) {
-			all = append(all, record.Measured{Heading: "port, " + direction.String(), Network: true, Value: gbps})
+			all = append(all, record.Measured{ID: portTest(direction), Heading: "port, " + direction.String(), Network: true, Value: gbps})
 		}
 	}
 	return all

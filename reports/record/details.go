@@ -53,6 +53,7 @@ type SoakResult struct {
 type ClusterResult struct {
 	NodeTest
 	NodeCell
+	Node string `json:"-"` // that of the result, if it is from a column of the NodeTable
 }
 
 // Identity lists the identifiers of a node's parts. What could not be read is absent.
@@ -90,6 +91,7 @@ type Measured struct {
 	Heading string // short; equal for findings about the same result, which share a column of the node table
 	Network bool   // it was measured between nodes
 
+	ID         TestID         // "" for a collective
 	Collective CollectiveTest // zero unless it is a collective between nodes
 
 	// Of a collective in GPU memory; zero otherwise.
@@ -106,6 +108,24 @@ func (m *Measured) AddCondition(keyword string) {
 	if c := &m.Collective; c.Nodes > 0 {
 		c.Conditions = strings.TrimPrefix(c.Conditions+", "+keyword, ", ")
 	}
+}
+
+// TestID identifies a test of a port or a device, so that it can be found in another acceptance.
+type TestID string
+
+// The tests other than those of DeviceTest.
+const (
+	PortOneWayTest   TestID = "port_one_way"
+	PortBothWaysTest TestID = "port_both_ways"
+	ComputeTest      TestID = "compute"
+)
+
+// DeviceTest returns the id of an operation in DeviceScope. Only a loopback is measured in both kinds of memory.
+func DeviceTest(op string, inGPU bool) TestID {
+	if op == NICLoopback && inGPU {
+		return NICLoopback + "_gpu"
+	}
+	return TestID(op)
 }
 
 // CollectiveTest identifies a collective between nodes, so that it can be found in another acceptance.
@@ -131,6 +151,7 @@ type NodeTest struct {
 	Heading  string `json:"heading,omitempty"`  // a short name; absent in files of earlier releases
 	Network  bool   `json:"network,omitempty"`  // it is measured between nodes
 
+	ID         TestID         `json:"id,omitempty"`        // absent for a collective
 	Collective CollectiveTest `json:"collective,omitzero"` // absent unless it is a collective between nodes
 }
 

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,10 +56,26 @@ func (r *Result) UpgradeGaps() {
 
 var oldCollectiveHeading = lazyregexp.New(`^(\S+) ([^,]+), (\d{1,7}) nodes(?:, (.+))?$`)
 
-// UpgradeTests supplies the Collective of each test in a report of release 0.8 or earlier, which has it only as a heading.
+// oldTestIDs is indexed by the headings of release 0.8 and earlier, and must not follow today's.
+var oldTestIDs = map[string]TestID{
+	"port, one way":            PortOneWayTest,
+	"port, both ways":          PortBothWaysTest,
+	"compute rate":             ComputeTest,
+	"nic loopback":             DeviceTest(NICLoopback, false),
+	"nic loopback, GPU memory": DeviceTest(NICLoopback, true),
+	"host to device":           DeviceTest(HostToDevice, true),
+	"device to host":           DeviceTest(DeviceToHost, true),
+	"gpu to gpu":               DeviceTest(GPUToGPU, true),
+}
+
+// UpgradeTests supplies the ID or Collective of each test in a report of release 0.8 or earlier, which has only a heading.
 func (d *Details) UpgradeTests() {
 	upgrade := func(t *NodeTest) {
-		if m := oldCollectiveHeading.FindStringSubmatch(t.Heading); m != nil && t.Collective.Nodes == 0 {
+		if t.ID != "" || t.Collective.Nodes > 0 {
+			return
+		}
+		t.ID = oldTestIDs[cmp.Or(t.Heading, t.Name)]
+		if m := oldCollectiveHeading.FindStringSubmatch(t.Heading); m != nil {
 			nodes, _ := strconv.Atoi(m[3])
 			t.Collective = CollectiveTest{Op: m[1], Size: m[2], Nodes: nodes, Conditions: m[4]}
 		}

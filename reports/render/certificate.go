@@ -55,8 +55,8 @@ func WorstResults(d *record.Details) []record.ClusterResult {
 	}
 	if t := d.NodeTable; t != nil {
 		for k, test := range t.Tests[:min(len(t.Tests), maxNodeTests)] {
-			if worst := worstOfColumn(t, k); worst != nil {
-				all = append(all, record.ClusterResult{NodeTest: test, NodeCell: *worst})
+			if worst, node := worstOfColumn(t, k); worst != nil {
+				all = append(all, record.ClusterResult{NodeTest: test, NodeCell: *worst, Node: node})
 			}
 		}
 	}
@@ -187,9 +187,9 @@ func (r figureRow) cells() []string {
 	return []string{r.Test, strings.TrimSpace(r.Value + " " + r.Unit), cmp.Or(r.Limit, "none")}
 }
 
-// worstOfColumn returns the worst cell of test k, or nil if there is none. Its part is its node, and the number of
+// worstOfColumn returns the worst cell of test k and its node, or nil if there is none. Its part is its node, and the number of
 // other nodes with the same verdict.
-func worstOfColumn(t *record.NodeTable, k int) (worst *record.NodeCell) {
+func worstOfColumn(t *record.NodeTable, k int) (worst *record.NodeCell, node string) {
 	nodes := map[record.Verdict]int{}
 	for _, row := range t.Rows {
 		if k >= len(row.Cells) || row.Cells[k] == nil {
@@ -198,13 +198,13 @@ func worstOfColumn(t *record.NodeTable, k int) (worst *record.NodeCell) {
 		cell := *row.Cells[k]
 		nodes[cell.Verdict]++
 		if worst == nil || cell.IsWorse(worst, t.Tests[k].AtMost) {
-			cell.Part, worst = row.Node, &cell
+			cell.Part, worst, node = row.Node, &cell, row.Node
 		}
 	}
 	if worst != nil && nodes[worst.Verdict] > 1 {
 		worst.Part += fmt.Sprintf(" and %d more", nodes[worst.Verdict]-1)
 	}
-	return worst
+	return worst, node
 }
 
 // identityText holds the identifiers of a node, one line for each part.

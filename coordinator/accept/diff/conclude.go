@@ -87,8 +87,8 @@ func (c *Comparison) changeSentence(r row) string {
 		change = fmt.Sprintf("%.1f %% slower", -100*r.change())
 	}
 	values := fmt.Sprintf("%s against %s", textfmt.PreciseRate(r.cells[1].Value), r.value(0))
-	for side, cell := range r.cells {
-		if node, _, _ := strings.Cut(cell.Part, " "); slices.Contains(c.only[side], node) {
+	for side, node := range r.nodes {
+		if slices.Contains(c.only[side], node) {
 			values += fmt.Sprintf(", but only %s has its worst node, %s", c.sides[side].Label, textfmt.SanitizeCell(node))
 		}
 	}

@@ -168,6 +168,32 @@ func TestLosses(t *testing.T) {
 	}
 }
 
+// Which size of a collective a screen lists depends on which was the worst.
+func TestOnlyTheSameCollectiveIsCompletedFromResults(t *testing.T) {
+	for heading, isJudged := range map[string]bool{
+		"all_reduce 8 GiB, 2 nodes": true, "all_reduce 8 GiB, 16 nodes": true,
+		"all_gather 8 GiB, 2 nodes": false, "all_reduce 8 GiB, 2 nodes, network": false, "all_reduce 8 GiB": false,
+	} {
+		a, b := passed("a", 0, 3), passed("b", 0, 3)
+		a.list("x", "all_reduce 1 GiB, 2 nodes", 400)
+		b.list("reworded", heading, 300)
+		b.measure(1, 380)
+		if got := Compare(a, b, 0.02).rows[0]; got.isJudged() != isJudged {
+			t.Errorf("beside %s: %+v, expected to be judged: %t", heading, got.cells, isJudged)
+		}
+	}
+}
+
+func TestWorstNodeOfOneSideIsNamed(t *testing.T) {
+	for node, isNamed := range map[int]bool{0: false, 2: true} {
+		a, b := passed("a", 0, 3), passed("b", 1, 3)
+		b.cell(node, port).Value = 40
+		if speed := Compare(a, b, 0.02).Conclude().Speed; strings.Contains(speed, b.Report.Nodes[node].Node) != isNamed {
+			t.Errorf("node %d is the worst: %s", node, speed)
+		}
+	}
+}
+
 func TestRowOfOneSideIsNoPass(t *testing.T) {
 	a, b := passed("a", 0, 3), passed("b", 0, 3)
 	a.list("x", "alltoall", 50)

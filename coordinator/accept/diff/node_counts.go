@@ -11,9 +11,9 @@ import (
 // The busbw of alltoall depends most on the number of nodes: it is proportional to (8n-1)/(8n-8), so 7 nodes reach 1.9 % more than 8.
 const minNodeShare = 7.0 / 8
 
-// collectiveHeading names a collective between nodes. nodes is their number, or its change.
-func collectiveHeading(t record.CollectiveTest, nodes string) string {
-	heading := fmt.Sprintf("%s %s, %s nodes", t.Op, t.Size, nodes)
+// joinedHeading names a collective that the variant ran on another number of nodes.
+func joinedHeading(t record.CollectiveTest, nodes int) string {
+	heading := fmt.Sprintf("%s %s, %d → %d nodes", t.Op, t.Size, t.Nodes, nodes)
 	if t.Conditions != "" {
 		heading += ", " + t.Conditions
 	}
@@ -40,7 +40,7 @@ func joinNodeCounts(rows []row) []row {
 		for j := range rows {
 			other := &rows[j]
 			if theirs := other.collective; other.has(1) && !other.has(0) && areSimilar(own, theirs) {
-				r.heading = collectiveHeading(own, fmt.Sprintf("%d → %d", own.Nodes, theirs.Nodes))
+				r.heading = joinedHeading(own, theirs.Nodes)
 				r.cells[1], *other = other.cells[1], row{}
 				break
 			}

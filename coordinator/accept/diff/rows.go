@@ -3,7 +3,6 @@ package diff
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"busbw/coordinator/accept"
 	"busbw/reports/record"
@@ -14,25 +13,39 @@ import (
 
 // A test identifies a row of an acceptance's screen.
 type test struct {
-	heading    string
-	network    bool // it is measured between nodes
+	id         record.TestID
 	collective record.CollectiveTest
+	unknown    string // the heading of a test that has neither
+	median     bool   // the row has the median node, not the worst
 }
 
 func testOf(t *record.NodeTest) test {
-	if c := t.Collective; c.Nodes > 0 {
-		return test{heading: collectiveHeading(c, strconv.Itoa(c.Nodes)), network: t.Network, collective: c}
+	if t.ID == "" && t.Collective.Nodes == 0 {
+		return test{unknown: headingOf(t)}
 	}
-	return test{heading: cmp.Or(t.Heading, t.Name), network: t.Network}
+	return test{id: t.ID, collective: t.Collective}
+}
+
+func headingOf(t *record.NodeTest) string { return cmp.Or(t.Heading, t.Name) }
+
+// isLike reports whether two tests differ at most in the size of a collective, and in its number of nodes.
+func (t test) isLike(other test) bool {
+	c, theirs := &t.collective, other.collective
+	if (c.Nodes > 1) == (theirs.Nodes > 1) {
+		c.Size, c.Nodes = theirs.Size, theirs.Nodes
+	}
+	return t == other
 }
 
 // A row is the worst result of one test on each side.
 type row struct {
 	test
-	limit  string // the name of the limit that put it on a screen
-	unit   string
-	atMost bool               // lower values are better
-	cells  [2]record.NodeCell // without a value if the side lacks the test
+	heading string
+	network bool // it is measured between nodes
+	unit    string
+	atMost  bool               // lower values are better
+	cells   [2]record.NodeCell // without a value if the side lacks the test
+	nodes   [2]string          // of the cells; "" for a result of several nodes
 }
 
 func (r row) has(side int) bool { return r.cells[side].Value > 0 }
@@ -61,9 +74,9 @@ func sideBySide(results [2][]record.ClusterResult) (rows []row) {
 			t := testOf(&r.NodeTest)
 			if _, seen := at[t]; !seen {
 				at[t] = len(rows)
-				rows = append(rows, row{test: t, limit: r.Name, unit: r.Unit, atMost: r.AtMost})
+				rows = append(rows, row{test: t, heading: headingOf(&r.NodeTest), network: r.Network, unit: r.Unit, atMost: r.AtMost})
 			}
-			rows[at[t]].cells[side] = r.NodeCell
+			rows[at[t]].cells[side], rows[at[t]].nodes[side] = r.NodeCell, r.Node
 		}
 	}
 	return rows
@@ -96,12 +109,12 @@ func (c *Comparison) compareResults() {
 	c.addUnlistedLoss(joinNodeCounts(all))
 }
 
-// complete takes a value that a screen lacks from the results, if that side has no table, or lists the same limit at another
+// complete takes a value that a screen lacks from the results, if that side has no table, or lists the same collective at another
 // size or number of nodes. Which of them a screen shows depends on which was the worst.
 func (r *row) complete(measured row, shown [2][]record.ClusterResult) {
-	sameLimit := func(other record.ClusterResult) bool { return other.Name == r.limit }
+	isLike := func(other record.ClusterResult) bool { return r.isLike(testOf(&other.NodeTest)) }
 	for side := range shown {
-		if !r.has(side) && (len(shown[side]) == 0 || slices.ContainsFunc(shown[side], sameLimit)) {
+		if !r.has(side) && (len(shown[side]) == 0 || slices.ContainsFunc(shown[side], isLike)) {
 			r.cells[side] = measured.cells[side]
 		}
 	}
@@ -114,7 +127,8 @@ func (c *Comparison) showsLargerLoss(r row, other float64) bool {
 
 // medianRow returns the median node of a row's test. If a faulty node was repaired, the worst result hides a loss on all others.
 func (c *Comparison) medianRow(worst row) row {
-	median := row{test: test{heading: worst.heading + ", median node", network: worst.network}, unit: worst.unit, atMost: worst.atMost}
+	median := row{test: worst.test, heading: worst.heading + ", median node", network: worst.network, unit: worst.unit, atMost: worst.atMost}
+	median.median = true
 	for side := range c.sides {
 		if values := columnValues(c.sides[side].Report.Details.NodeTable, worst.test); len(values) > 0 {
 			median.cells[side].Value = stats.Median(values)
