@@ -153,8 +153,8 @@ func (r *Rank) bytes(s bufferRef, size int64) []byte {
 
 // verb describes the instruction in errors and traces.
 func (o opcode) verb() string {
-	return [...]string{opTask: "combine", opAwaitSteps: "wait for", opAwaitEager: "receive from", opSendEager: "send",
-		opLinkSend: "send to", opLinkWaitSent: "send to", opLinkRecv: "receive from", opLinkReduce: "reduce from"}[o]
+	return [...]string{opTask: "combine", opAwaitSteps: "wait for", opAwaitEager: TraceReceive, opSendEager: "send",
+		opLinkSend: TraceSend, opLinkWaitSent: TraceSend, opLinkRecv: TraceReceive, opLinkReduce: TraceReduce}[o]
 }
 
 // wrapError adds an instruction's step, peer and chunk to its error.

@@ -15,6 +15,13 @@ type TraceEvent struct {
 	From, To time.Duration // since the start of the run
 }
 
+// The values of TraceEvent.What by which a send is matched with its receive. Results store them, so they must not change.
+const (
+	TraceSend    = "send to"
+	TraceReceive = "receive from"
+	TraceReduce  = "reduce from"
+)
+
 // traceRecorder records when each instruction of a traced run starts.
 type traceRecorder struct {
 	starts []time.Duration

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"busbw/collectives"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -100,9 +101,11 @@ type sendPoint struct {
 	at         float64
 }
 
-func sends(m record.TraceEvent) bool { return m.What == "send to" && m.Bytes > 0 }
+func sends(m record.TraceEvent) bool { return m.What == collectives.TraceSend && m.Bytes > 0 }
 
-func receives(m record.TraceEvent) bool { return m.What == "receive from" || m.What == "reduce from" }
+func receives(m record.TraceEvent) bool {
+	return m.What == collectives.TraceReceive || m.What == collectives.TraceReduce
+}
 
 // writeNames writes the names of a node and a rank, once each.
 func (t *TraceWriter) writeNames(l *record.RankTrace) error {
