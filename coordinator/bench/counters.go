@@ -21,7 +21,7 @@ func (b *Bench) collectCounters(ctx context.Context, res *record.Result) error {
 	}
 	res.NVLink = b.busiestNVLink(replies)
 	res.Staged = stagedShare(replies)
-	b.ncclSockets = slowestSockets(replies)
+	b.ncclSockets = slowestSockets(replies, res.Pairs)
 	b.noteDataDirect(res)
 	byName := map[string]*record.Counter{}
 	var names []string

@@ -105,17 +105,24 @@ func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 		textfmt.PreciseRate(least), how, b.slowestPortsOn(nodes, allowed, mtu))}
 }
 
-// slowestSockets returns the interfaces of NCCL's sockets on the node where their rate is lowest.
-func slowestSockets(replies []launch.PortsReply) launch.Interfaces {
+// slowestSockets returns the interfaces of NCCL's sockets on the node where their rate is lowest. In a pair test only
+// the nodes of the pairs count: an idle node has no channels.
+func slowestSockets(replies []launch.PortsReply, pairs []record.Pair) launch.Interfaces {
+	if len(pairs) > 0 {
+		var active []launch.PortsReply
+		for _, p := range pairs {
+			active = append(active, replies[p.A], replies[p.B])
+		}
+		replies = active
+	}
 	return slices.MinFunc(replies, func(a, b launch.PortsReply) int { return cmp.Compare(a.Sockets.LineGBps, b.Sockets.LineGBps) }).Sockets
 }
 
-// setSocketLimit gives a collective that NCCL ran over sockets the line rate of their interfaces as its limit.
+// setSocketLimit gives a test that NCCL ran over sockets the line rate of their interfaces as its limit.
 func (b *Bench) setSocketLimit(c Case, res *record.Result) {
 	onlySockets := ncclpath.Of(res.Effective).OnlySockets()
 	ownMachines := len(b.ranksPerMachine(b.opened)) == len(b.Nodes)
-	isCollectiveOfNodes := c.pairs == nil && res.NodesPerGroup() > 1
-	if !onlySockets || !ownMachines || !isCollectiveOfNodes || !(b.ncclSockets.LineGBps > 0) {
+	if !onlySockets || !ownMachines || res.NodesPerGroup() < 2 || !(b.ncclSockets.LineGBps > 0) {
 		return
 	}
 	m, names := b.machine, textfmt.Clean(b.ncclSockets.Names, 100)

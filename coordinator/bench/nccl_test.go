@@ -86,6 +86,31 @@ func TestLimitOfNCCLOnSockets(t *testing.T) {
 	}
 }
 
+// Node 2 is idle, so NCCL logs no channel there.
+func TestLimitOfAPairOnSockets(t *testing.T) {
+	onSockets := func(gbps float64) launch.PortsReply {
+		effective := map[string]string{record.NCCLTransports: "NET/Socket/0 × 2"}
+		return launch.PortsReply{Effective: effective, Sockets: launch.Interfaces{LineGBps: gbps}}
+	}
+	for _, direction := range []Direction{Forward, Reverse, Both} {
+		s := newTestBench(1, 1, 1, 1)
+		s.machine, s.opened = Machine{Shared: 1}, []launch.OpenReply{{Machine: "a"}, {Machine: "b"}, {Machine: "c"}, {Machine: "d"}}
+		s.session = &cannedReplies{replies: []launch.PortsReply{onSockets(5), onSockets(0.125), {}, onSockets(1.25)}}
+		c, err := s.req.PairCase(s.Nodes, []record.Pair{{A: 0, B: 3}}, direction, 1<<30)
+		c.nccl = true
+		res := s.NewResult(c)
+		res.Seconds = []float64{float64(res.Bytes) / 1e9}
+		if err := errors.Join(err, s.collectCounters(t.Context(), &res)); err != nil {
+			t.Fatal(err)
+		}
+		s.setSocketLimit(c, &res)
+		m := record.MergeLaunches([]record.Result{res})
+		if share, _ := m.Share(); math.Abs(share-0.8) > 1e-9 {
+			t.Errorf("direction %v: 1 GB/s is %g of the limit %v, expected 0.8", direction, share, res.Limit)
+		}
+	}
+}
+
 // A setting that only NCCL supports does not stop the native engine.
 func TestBesideNCCL(t *testing.T) {
 	env := map[string]string{"NCCL_ALGO": "NVLS", "NCCL_BUFFSIZE": "4096", "NCCL_SHM_DISABLE": "1", "NCCL_PROTO": "LL"}
