@@ -2,12 +2,18 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/profile"
+	"busbw/reports/fmtutil"
+	"busbw/reports/record"
+	"busbw/reports/render"
+	"busbw/reports/store"
 )
 
 // writeGatherLog writes a log of all_gather at 8 GiB on two nodes of eight GPUs.
@@ -63,6 +69,30 @@ func TestNetworkOfALog(t *testing.T) {
 				t.Errorf("%s %+v: exit %d\n%s%s", verb, c, status, out, errs)
 			}
 		}
+	}
+}
+
+// A file with an incident has more records than results.
+func TestJSONHasTheStatedLineRate(t *testing.T) {
+	t.Parallel()
+	result := record.Result{Format: 1, Run: "r", Verb: record.RunVerb, Op: "all_reduce", Scope: record.CrossScope, Ranks: 2, Nodes: 2,
+		Groups: 1, Bytes: 1e9, Seconds: []float64{1}}
+	incident := result
+	incident.Seconds, incident.Error, incident.Incident = nil, "lost", &record.Incident{Kind: record.PacketLoss}
+	var file, out strings.Builder
+	if err := render.Render(&file, fmtutil.JSONFormat, []record.Result{result, incident}); err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "run.jsonl")
+	clitest.WriteFile(t, path, file.String())
+	onePort := profile.NewAuto().WithNetwork(record.Network{Ports: 1, Gbps: 100})
+	if err := renderWithProfile(&out, io.Discard, []string{path}, fmtutil.JSONFormat, false, onePort); err != nil {
+		t.Fatal(err)
+	}
+	clitest.WriteFile(t, path, out.String())
+	got, _, err := store.ReadFile(path)
+	if err != nil || len(got) != 2 || got[0].Limit == nil || got[0].Limit.GBps != 12.5 || got[1].Limit != nil {
+		t.Errorf("%v; expected a limit of 12.5 GB/s in the first record only:\n%s", err, &out)
 	}
 }
 

@@ -162,7 +162,7 @@ func (im *importer) show(files []string, output string) error {
 	out, errs, format := im.out, im.errs, im.format
 	verdict.SetStatedLineRates(im.profile, im.shown, im.unshown)
 	loaded := imports.Loaded{Records: slices.Concat(im.shown, im.unshown), Ends: im.ends}
-	loaded.Results = record.WithoutRetried(record.WithoutIncidents(loaded.Records))
+	loaded.SelectResults()
 	limits := verdict.ByProfile(im.profile, loaded.Results)
 	end, _, _ := verdict.OfFiles(files, loaded, limits) // the input may be results of busbw
 	if !end.OK() {                                      // a failure in the log decides the exit status

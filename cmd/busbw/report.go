@@ -75,7 +75,8 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 		return err
 	}
 	noteRunning(errs, files)
-	verdict.SetStatedLineRates(profile, loaded.Results)
+	verdict.SetStatedLineRates(profile, loaded.Records)
+	loaded.SelectResults()
 	all, around := loaded.Results, loaded.Attachments
 	limits := verdict.ByProfile(profile, all)
 	c, shown, changes := verdict.OfFiles(files, loaded, limits)

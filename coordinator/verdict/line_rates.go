@@ -20,7 +20,7 @@ func SetStatedLineRates(p *profile.Profile, lists ...[]record.Result) {
 	}
 	for _, results := range lists {
 		fitted := p.For(profile.FoundInResults(results))
-		open := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return r.Limit == nil })
+		open := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return r.Limit == nil && !r.IsIncident() })
 		for _, run := range sliceutil.GroupBy(open, func(r *record.Result) string { return r.Run }) {
 			for _, r := range run {
 				r.Limit = statedLineRate(fitted, r)

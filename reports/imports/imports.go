@@ -78,6 +78,11 @@ type Loaded struct {
 	Ends        Ends // how the runs of a log ended
 }
 
+// SelectResults sets Results from Records. It must follow each change to them, because Results may be a copy.
+func (l *Loaded) SelectResults() {
+	l.Results = record.WithoutRetried(record.WithoutIncidents(l.Records))
+}
+
 // Load reads a whole file into memory: a results file, another benchmark's text or JSON, or a JSON report of
 // busbw check, topo or accept. The file may be compressed. The name "-" means standard input.
 func Load(name string) (l Loaded, err error) {
@@ -96,7 +101,7 @@ func Load(name string) (l Loaded, err error) {
 		return nil
 	})
 	l.Records = slices.Concat(blocks...)
-	l.Results = record.WithoutRetried(record.WithoutIncidents(l.Records))
+	l.SelectResults()
 	if text != nil {
 		l.Attachments, l.Warnings = text.Attachments, text.Warnings
 		l.Ends.Add(text)

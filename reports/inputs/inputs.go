@@ -41,7 +41,7 @@ func Load(names []string) (all imports.Loaded, err error) {
 			all.Attachments.Add(l.Attachments)
 		}
 	}
-	all.Results = record.WithoutRetried(record.WithoutIncidents(all.Records))
+	all.SelectResults()
 	if len(all.Records) == 0 && all.Attachments.Empty() {
 		return all, fmt.Errorf("%s: %w", strings.Join(names, ", "), errNoResults)
 	}
