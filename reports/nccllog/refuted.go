@@ -115,10 +115,19 @@ func (l *Log) excuse(c *Cause, singleNode bool) string {
 			return notNeeded
 		}
 	}
-	hasRegistered := l.hasVerbsChannels() && network != "Socket"
-	ranAnyway := RefutedByResults(c.ID) || c.ID == findingid.Memlock && hasRegistered || c.ID == findingid.GPUDirect && l.gdr.AllDirect()
-	if l.finished && ranAnyway {
+	if l.finished && l.refutesByFinishing(c.ID) {
 		return RanAnyway
 	}
 	return ""
+}
+
+// refutesByFinishing reports whether this job could not have finished if a finding were true.
+func (l *Log) refutesByFinishing(id string) bool {
+	switch id {
+	case findingid.Memlock: // only RDMA registers memory
+		return l.hasVerbsChannels() && l.network.Text != "Socket"
+	case findingid.GPUDirect:
+		return l.gdr.AllDirect()
+	}
+	return RefutedByResults(id)
 }
