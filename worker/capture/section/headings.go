@@ -10,6 +10,9 @@ import (
 	"busbw/reports/textio"
 )
 
+// momentNames are the words that number the repetitions of a command, as in "Attempt 2".
+const momentNames = `attempt|iteration|round|run|pass|trial|step`
+
 var (
 	heading = lazyregexp.New(`^(?:#{2,}\s*(\S.*?)\s*#*|={3,}\s*([^\s=].*?)\s*=*|\*{3,}\s*([^\s*].*?)\s*\**|-{3,}\s+([^\s-].*?)\s+-{3,})$`)
 	ruler   = lazyregexp.New(`^-{5,}$`)
@@ -23,9 +26,11 @@ var (
 	hostName = lazyregexp.New(`^(?:(?i:host|hostname|node|server)(?:\s*[:=]\s*|\s+))?\[?([A-Za-z][\w.-]*\d[\w.-]*` +
 		`|\d+\.\d+\.\d+\.\d+)\]?:?$|^(?i:host|hostname) ?: *([A-Za-z][\w.-]*)$`)
 	// notAHost matches the words with a digit that name a step, a version, a product or a file, and those in camel case.
-	notAHost = lazyregexp.New(`(?i:^(?:step|test|run|stage|phase|part|epoch|iter|iteration|round|attempt|trial|try|pass|case|check|level` +
+	notAHost = lazyregexp.New(`(?i:^(?:` + momentNames + `|test|stage|phase|part|epoch|iter|try|case|check|level` +
 		`|section|job|task|rank|port|layer|numa|iperf|ubuntu|ipv|rocev|fp|bf|cuda|nccl|python|gen|nvlink|connectx)[-.]?\d[\d.]*$` +
 		`|^(?:v\d+\.[\d.]+|(?:[abhv]|g[bh])[1-9]00|mi\d{3}x?|p2p.*)$|\.(?:log|txt|out|json|sh|py)$)|[a-z][A-Z]`)
+	// numberedMoment is narrower: "Rank 1" or "Task 1" is no host's name, but may still stand for another node.
+	numberedMoment = lazyregexp.New(`(?i)^(?:` + momentNames + `) ?\d+$`)
 	// momentWord matches the part of a heading or file name that tells when a reading was taken, not where.
 	momentWord = lazyregexp.New(`(?i)(?:^|[-_.: ]+)(?:before|after|earlier|later|pre|post)(?:$|[-_.: ]+)`)
 

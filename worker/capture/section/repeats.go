@@ -15,8 +15,6 @@ import (
 var (
 	paddedNumber = lazyregexp.New(`[A-Za-z]0\d+$`)
 	timeOfDay    = lazyregexp.New(`\d:\d\d:\d\d`)
-
-	numberedMoment = lazyregexp.New(`(?i)^(?:attempt|iteration|round|run|pass|trial|step) ?\d+$`)
 )
 
 // A chapter is a heading or banner, and the lines up to the next one. The first chapter of a text has no heading.
