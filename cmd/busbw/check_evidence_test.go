@@ -101,11 +101,28 @@ func TestCutLogPassesOnlyWithEvidence(t *testing.T) {
 	}
 }
 
+const initStart = "I ncclCommSplit comm 0x2 rank 0 nranks 2 cudaDev 0 nvmlDev 0 busId 18000 parent 0x1 color 1 key 0- Init START"
+
+// The node at fault is the one that never joins, and its log looks healthy.
+func TestPeersOfACommunicatorThatNeverCompleted(t *testing.T) {
+	const ready1, ready2, rings2 = "1" + initComplete, "2" + initComplete, "2I Connected all rings"
+	for want, lines := range map[string][]string{
+		"unverified gpu01; unverified gpu02": {ready1, ready2, rings2, "1" + initStart},
+		"unverified gpu01; passed gpu02":     {ready1, ready2, "2I comm 0x1 - Destroy COMPLETE", "1" + initStart},
+		"passed gpu01; passed gpu02":         {ready1, ready2, "1" + initStart, ready1},
+	} {
+		if got, failed := statusesOf(t, map[string]string{"job.log": jobLines(lines...)}); got != want || failed {
+			t.Errorf("%q: got %q, failed %t; want %q", lines, got, failed, want)
+		}
+	}
+}
+
 func TestStepsAfterTheInitialization(t *testing.T) {
 	const (
 		channel, send = "1I Channel 00/0 : 0[0] -> 1[0] [send] via NET/IB/0", "1I Channel 00/1 : 0[0] -> 1[1] via P2P/CUMEM"
 		shm, rings    = "1I Channel 00 : 0[0] -> 1[1] via SHM/direct/direct", "1I Connected all rings"
 		destroy       = "1I comm 0x1 rank 0 nranks 2 - Destroy COMPLETE"
+		start         = "1" + initStart
 	)
 	for _, c := range []struct {
 		lines     []string
@@ -127,6 +144,14 @@ func TestStepsAfterTheInitialization(t *testing.T) {
 		{[]string{"gpu01:9:9 [1] NCCL INFO" + channel[2:], destroy}, "passed", false},
 		{[]string{channel, rings, destroy}, "passed", false},
 		{[]string{channel, logRow + logSummary}, "passed", false},
+		{[]string{channel, rings, start}, "unverified", false},
+		{[]string{start, "1I comm 0x2 - Abort COMPLETE"}, "unverified", false},
+		{[]string{start, "gpu01:7:9 [1] NCCL INFO" + initComplete[1:]}, "unverified", false},
+		{[]string{destroy, start}, "unverified", false},
+		{[]string{start, start, "1" + initComplete}, "passed", true},
+		{[]string{start, rings}, "passed", true},
+		{[]string{start, destroy}, "passed", false},
+		{[]string{start, logRow + logSummary}, "passed", false},
 	} {
 		files := map[string]string{"job.log": jobLines("1"+initComplete) + jobLines(c.lines...)}
 		status, failed := statusesOf(t, files)

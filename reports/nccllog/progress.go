@@ -133,6 +133,7 @@ const (
 	NoStep          Step = iota
 	Connecting           // it announced a channel of a collective; "Connected …" follows unless it hangs
 	MaybeConnecting      // the channel may be one of send and receive, after which NCCL logs nothing
+	Initializing         // it began to initialize a communicator; "Init COMPLETE" follows unless it hangs or fails
 	Initialized          // it initialized a communicator
 	Running              // it connected its channels or began a collective
 	ShutDown             // it destroyed a communicator; an abort does not count, because that also ends a job that hangs
@@ -156,6 +157,8 @@ func ParseStep(line string) (step Step, gpu string) {
 		return ShutDown, gpu
 	case bytes.Contains(message, []byte(initComplete)):
 		return Initialized, gpu
+	case bytes.Contains(message, []byte("Init START")):
+		return Initializing, gpu
 	case runningPattern.MatchString(string(message)):
 		return Running, gpu
 	case bytes.HasPrefix(message, []byte("CollNet ")) && bytes.Contains(message, []byte(" via COLLNET/")):

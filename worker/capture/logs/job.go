@@ -118,7 +118,7 @@ func (j *Job) checkNodes(hasFailed map[string]bool) (out []record.Finding) {
 			doubtOf[node] = p.Finding
 		}
 	}
-	peerWaits := slices.ContainsFunc(nodes, (*jobNode).waitsForPeer)
+	peers := waitsOf(nodes)
 	for _, n := range nodes {
 		doubt, isDoubted := doubtOf[n.name]
 		if !isDoubted {
@@ -129,7 +129,7 @@ func (j *Job) checkNodes(hasFailed map[string]bool) (out []record.Finding) {
 		case isDoubted && j.isJob:
 			out = append(out, BrokenOff(n.name, doubt))
 		case n.lastMessage != "":
-			out = append(out, n.findings(peerWaits)...)
+			out = append(out, n.findings(peers)...)
 		}
 	}
 	return out

@@ -23,6 +23,7 @@ type jobNode struct {
 
 type process struct {
 	connecting   map[string]string // by GPU, the first channel that is not connected yet
+	initializing map[string]string // by GPU, the start of a communicator that is not complete yet
 	hasAnnounced bool              // any channel
 	hasRun       bool
 	isDone       bool // its last step is NCCL's shutdown, or results followed it
@@ -34,14 +35,16 @@ func (n *jobNode) follow(line string, hasResults bool) {
 	if step == nccllog.NoStep {
 		return
 	}
-	n.lastStep, n.hasChannels = step, n.hasChannels || step != nccllog.Initialized
+	n.lastStep, n.hasChannels = step, n.hasChannels || step != nccllog.Initializing && step != nccllog.Initialized
 	id := nccllog.Process(line)
 	p := n.processes[id]
 	if p == nil {
-		p = &process{connecting: map[string]string{}}
+		p = &process{connecting: map[string]string{}, initializing: map[string]string{}}
 		n.processes[id] = p
 	}
 	switch step {
+	case nccllog.Initializing:
+		p.initializing[gpu] = line
 	case nccllog.Connecting, nccllog.MaybeConnecting:
 		if step == nccllog.Connecting || !p.hasAnnounced { // a job usually begins with a collective
 			p.connecting[gpu] = cmp.Or(p.connecting[gpu], line)
@@ -50,36 +53,55 @@ func (n *jobNode) follow(line string, hasResults bool) {
 	default:
 		n.progress, p.hasRun = cmp.Or(n.progress, line), true
 		delete(p.connecting, gpu)
+		delete(p.initializing, gpu)
 	}
 	if p.isDone = hasResults || step == nccllog.ShutDown; p.isDone {
 		clear(p.connecting)
+		clear(p.initializing)
 	}
 }
 
-// openSteps returns a channel that did not connect, or "", and whether all processes reached their end.
-func (n *jobNode) openSteps() (channel string, isDone bool) {
-	isDone = true
+// openSteps is what the processes of a node began and did not finish.
+type openSteps struct {
+	channel      string // the line of one that did not connect
+	communicator string // the first line of one that was not initialized
+	isLater      bool   // such a communicator is not the first of its process
+	isDone       bool   // all processes reached their end
+}
+
+func (n *jobNode) openSteps() openSteps {
+	open := openSteps{isDone: true}
 	for _, p := range n.processes {
 		if !p.hasRun && n.lastStep == nccllog.ShutDown { // an excerpt: no rank gets that far while another still initializes
 			continue
 		}
-		isDone = isDone && p.isDone
+		open.isDone = open.isDone && p.isDone
 		for _, line := range p.connecting {
-			channel = min(cmp.Or(channel, line), line)
+			open.channel = min(cmp.Or(open.channel, line), line)
+		}
+		for _, line := range p.initializing {
+			open.communicator, open.isLater = min(cmp.Or(open.communicator, line), line), open.isLater || p.hasRun
 		}
 	}
-	return channel, isDone
+	return open
 }
 
-// waitsForPeer reports whether the node got through the initialization, and then stopped while it connected.
-func (n *jobNode) waitsForPeer() bool {
-	channel, _ := n.openSteps()
-	return n.progress != "" && channel != ""
+// waits says where any node of a job stopped after it had got through the initialization. The node at fault is the one that
+// never joins, and its own log looks healthy.
+type waits struct{ forChannels, forCommunicator bool }
+
+func waitsOf(nodes []*jobNode) (w waits) {
+	for _, n := range nodes {
+		open := n.openSteps()
+		w.forChannels = w.forChannels || n.progress != "" && open.channel != ""
+		w.forCommunicator = w.forCommunicator || open.isLater
+	}
+	return w
 }
 
-// findings returns how far the node got, and what the log leaves open. peerWaits is true if any node of the job waitsForPeer.
-func (n *jobNode) findings(peerWaits bool) []record.Finding {
-	channel, isDone := n.openSteps()
+// findings returns how far the node got, and what the log leaves open.
+func (n *jobNode) findings(peers waits) []record.Finding {
+	open := n.openSteps()
 	f := record.Finding{
 		ID: findingid.Launch, Node: n.name, Subject: "the job", Verdict: record.Unknown,
 		Remedy: "pass the whole log, with NCCL_DEBUG=INFO (NCCL_DEBUG_SUBSYS, if set, needs INIT); " +
@@ -89,16 +111,21 @@ func (n *jobNode) findings(peerWaits bool) []record.Finding {
 	switch {
 	case n.progress == "":
 		f.Got, f.Evidence = "the log shows neither the end of NCCL's initialization nor results", lastLine
-	case channel != "":
+	case open.channel != "":
 		f.Got = "NCCL announced channels, but the log does not show that they connected"
-		f.Evidence = []record.Evidence{{From: "NCCL", Value: section.Shorten(channel)}}
-	case peerWaits && !isDone && !n.hasChannels:
+		f.Evidence = []record.Evidence{{From: "NCCL", Value: section.Shorten(open.channel)}}
+	case open.communicator != "":
+		f.Got = "NCCL began to initialize a communicator, but the log does not show that it completed"
+		f.Evidence = []record.Evidence{{From: "NCCL", Value: section.Shorten(open.communicator)}}
+	case peers.forCommunicator && !open.isDone:
+		f.Got, f.Evidence = "another node waits to initialize a communicator, and may be waiting for this one", lastLine
+	case peers.forChannels && !open.isDone && !n.hasChannels:
 		f.Got, f.Evidence = "another node waits to connect its channels, and this one has announced none", lastLine
 	default:
 		f.Verdict, f.Got, f.Remedy = record.Pass, "got through NCCL's initialization", ""
 		f.Evidence = []record.Evidence{{From: "NCCL", Value: section.Shorten(n.progress)}}
 	}
-	if isDone || f.Verdict != record.Pass {
+	if open.isDone || f.Verdict != record.Pass {
 		return []record.Finding{f}
 	}
 	return []record.Finding{f, {
