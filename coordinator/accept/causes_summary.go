@@ -48,7 +48,7 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 	if c.Down != "" {
 		return who, " " + c.Down, " is not active, so " + pairs.RailName(c.Rails[0]) + " was not measured"
 	}
-	typical := in.typical(c.Direction)
+	typical := in.typical(c)
 	others := "the others at"
 	if in.Table != nil && len(c.Nodes) >= len(in.Table.Nodes) { // there are no others
 		others = "the typical pair at"

@@ -173,7 +173,7 @@ func (f *fault) checksOf(p *problem, harmless map[string]bool) (out []record.Fin
 
 // diagnoseCulprit returns the diagnosis of a culprit of the pair tests, or nil if no rule is for it.
 func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *diagnosis {
-	d := &diagnosis{culprit: new(*c), gbps: c.GBps, healthyGBps: in.typical(c.Direction), hostGBps: in.hostGBps(c), checks: checks}
+	d := &diagnosis{culprit: new(*c), gbps: c.GBps, healthyGBps: in.typical(c), hostGBps: in.hostGBps(c), checks: checks}
 	usesPorts := !c.OneMachine && !c.GPUs && c.Down == ""
 	switch {
 	case c.Wrong: // the rules explain only low bandwidth
@@ -256,10 +256,10 @@ func isPortOrNode(c *pairs.Culprit) bool {
 	return len(c.Nodes) == 1 && (c.Kind == pairs.Port || c.Kind == pairs.Node)
 }
 
-// typical returns the typical pair bandwidth of a test, in GB/s per direction.
-func (in *Input) typical(w pairs.Direction) float64 {
+// typical returns the typical pair bandwidth in the test and on the rails of a culprit, in GB/s per direction.
+func (in *Input) typical(c *pairs.Culprit) float64 {
 	for _, lv := range in.Pairs.Levels {
-		if lv.Direction == w {
+		if lv.Covers(c) {
 			return lv.Typical
 		}
 	}

@@ -153,11 +153,11 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 				m.Limit, m.Relative, want = lv.Slow, true, fmt.Sprintf("at least %s: %s", textfmt.Speed(lv.Slow), want)
 			}
 			for port, v := range best[i] {
-				if v > 0 && (m.Value == 0 || v < m.Value) {
+				if v > 0 && lv.HasRail(port/2) && (m.Value == 0 || v < m.Value) {
 					m.Value, m.Part = v, fmt.Sprintf("rail %d", port/2)
 				}
 			}
-			m = in.withFailedRate(m, node, lv.Direction)
+			m = in.withFailedRate(m, node, lv)
 			f := record.Finding{Verdict: in.portVerdict(node, m), Want: want, Measured: m}
 			out[node] = append(out[node], f)
 		}
@@ -174,10 +174,10 @@ func portTest(direction pairs.Direction) record.TestID {
 
 // withFailedRate returns m with the bandwidth that a failure of the node states, so that a report has only one. The
 // best partner would hide a fault that comes and goes.
-func (in *Input) withFailedRate(m record.Measured, node string, direction pairs.Direction) record.Measured {
+func (in *Input) withFailedRate(m record.Measured, node string, lv pairs.Level) record.Measured {
 	for i := range in.Pairs.Culprits {
 		c := &in.Pairs.Culprits[i]
-		isSlower := c.Direction == direction && c.GBps > 0 && c.GBps < m.Value
+		isSlower := lv.Covers(c) && c.GBps > 0 && c.GBps < m.Value
 		if c.Verdict != record.Fail || !isSlower || !blames(c, node) {
 			continue
 		}

@@ -218,7 +218,7 @@ func (in *Input) belowLimit() (which string) {
 			return ""
 		}
 		which = cmp.Or(which, "every")
-		if slices.ContainsFunc(in.Table.Bandwidth, func(s pairs.Sample) bool { return s.Direction == c.Direction && s.Value >= c.Want }) {
+		if slices.ContainsFunc(in.Table.Bandwidth, func(s pairs.Sample) bool { return c.Covers(in.Table, s) && s.Value >= c.Want }) {
 			which = "the typical"
 		}
 	}

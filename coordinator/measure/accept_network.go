@@ -45,7 +45,7 @@ func (a *acceptRun) measureNetwork(ctx context.Context, members []cluster.Member
 		return err
 	}
 	defer closeKeepingError(file, &err)
-	file.network = a.file.network
+	file.hardware = a.file.hardware
 	limited, cancel := context.WithTimeout(ctx, networkTimeout)
 	defer cancel()
 	began, end := time.Now(), errOnSockets

@@ -139,7 +139,9 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	overRDMA := !slices.ContainsFunc(members, func(m cluster.Member) bool { return !a.abilities[m.ID].QueuePairs })
 	wereTooFew := a.input.Pairs != nil && len(a.input.Pairs.Levels) > 0 && a.input.Pairs.Levels[0].TooFewNodes()
 	found, _, err := a.extraPairs(ctx, members, onNCCL, "pairs-nccl.jsonl.zst", func(p *pairRun) {
-		p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{PortsTested: overRDMA && !wereTooFew} }
+		p.limits = func(_, _ string) pairs.Limits {
+			return pairs.Limits{PortsTested: overRDMA && !wereTooFew, UnlikeRails: a.file.hardware.Slots != nil}
+		}
 		p.opts.Rounds = min(ncclPairRounds, cmp.Or(p.opts.Rounds, ncclPairRounds))
 	})
 	inOneRack := a.areOneRack(members)

@@ -50,7 +50,7 @@ func (a *acceptRun) saveAutoProfile() error {
 // fitProfile sets the limits for the hardware that the checks have found. Without a profile, it names one.
 func (a *acceptRun) fitProfile() {
 	found := profile.FoundInTopologies(a.input.Topologies)
-	a.opts.Profile, a.file.network = a.opts.Profile.For(found), found.Network
+	a.opts.Profile, a.file.hardware = a.opts.Profile.For(found), found
 	if a.input.Profile = a.opts.Profile; a.opts.Profile != nil {
 		return
 	}

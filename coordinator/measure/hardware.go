@@ -40,7 +40,7 @@ func answered(topologies []record.Topology, errs []error) (out []record.Topology
 func (l *launcher) findHardware(ctx context.Context, file *resultFile) (profile.Found, []record.Topology) {
 	topologies := answered(fetchTopologies(ctx, l.Cluster, l.members))
 	found := profile.FoundInTopologies(topologies)
-	file.network = found.Network
+	file.hardware = found
 	return found, topologies
 }
 

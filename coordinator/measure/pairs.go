@@ -78,7 +78,7 @@ func (f PairTests) Limits(profile *profile.Profile, link, memory string) pairs.L
 	default:
 		return l
 	}
-	l.GBps, l.BothGBps = f.MinGBps, f.MinBothGBps
+	l.GBps, l.BothGBps, l.Slots = f.MinGBps, f.MinBothGBps, nil
 	return l
 }
 

@@ -15,6 +15,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/profile"
 	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -39,7 +40,7 @@ type resultFile struct {
 	incidents []record.Result // all that the file holds
 	wrong     int             // results with wrong data
 	failed    bool            // a write has failed
-	network   record.Network  // for the measurements that are written; zero if it is unknown
+	hardware  profile.Found   // for the measurements that are written; zero if it is unknown
 }
 
 // openResults opens the file to resume, or creates output. If both are empty, it creates a file in ./results.
@@ -88,12 +89,12 @@ func (r *resultFile) write(records ...record.Result) error {
 
 // withNetwork returns the records with the network of the nodes, by which a profile judges them later.
 func (r *resultFile) withNetwork(records []record.Result) []record.Result {
-	if r.network.Ports == 0 {
+	if r.hardware.Network.Ports == 0 {
 		return records
 	}
 	records = slices.Clone(records)
 	for i := range records {
-		records[i].Network = r.network
+		records[i].Network, records[i].NICSlots = r.hardware.Network, r.hardware.Slots
 	}
 	return records
 }

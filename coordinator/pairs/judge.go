@@ -58,7 +58,7 @@ type judgement struct {
 	margin     float64            // the widest; noise seen in one direction also affects the other
 }
 
-func (t *Table) judge(l Limits) *Report {
+func (t *Table) judgeLikeRails(l Limits) *Report {
 	j := &judgement{t: t, r: &Report{}, explained: map[int]bool{}, slowPaths: map[railPath]bool{}, uplinks: map[leafPair]bool{},
 		open: map[indexPair]bool{}, healthy: make([]bool, len(t.Nodes))}
 	for _, w := range directions() {
@@ -192,10 +192,15 @@ func (j *judgement) finish() *Report {
 		r.Doubt = ""
 	}
 	r.dedupProbes(t)
+	r.sortCulprits()
+	return r
+}
+
+// sortCulprits puts the largest parts first.
+func (r *Report) sortCulprits() {
 	slices.SortStableFunc(r.Culprits, func(a, b Culprit) int {
 		return slices.Index(kinds(), a.Kind) - slices.Index(kinds(), b.Kind)
 	})
-	return r
 }
 
 // marginGrowth is the factor by which the margin widens until a set of slow parts explains the samples (our choice).

@@ -21,6 +21,10 @@ type Limits struct {
 	Oversubscription float64
 	// PortsTested means that another test judges the ports, so a pair is slow only if its place in the fabric cannot explain it.
 	PortsTested bool
+	// Slots has the NICs with other limits.
+	Slots []SlotLimits
+	// UnlikeRails means that the slots differ, and that the port of a rail is unknown. No two rails are then compared.
+	UnlikeRails bool
 }
 
 // limit returns the limit for the samples of direction w. Either limit applies to values without a direction. The
@@ -55,6 +59,7 @@ const (
 // Level is the typical bandwidth of one Direction and the threshold for slow. Bandwidths are in GB/s.
 type Level struct {
 	Direction  Direction `json:"way"`
+	Rails      []int     `json:"rails,omitempty"` // absent if all rails have the same limits
 	Samples    int       `json:"samples"`
 	Typical    float64   `json:"typical_gb_per_s"`           // median of the healthy samples
 	Noise      float64   `json:"noise_gb_per_s"`             // robust standard deviation
@@ -75,8 +80,13 @@ type Level struct {
 	oneMachine bool      // see Table.OneMachine
 }
 
-// Label returns the direction of the level in words, or "per pair" if its values have no direction.
-func (lv Level) Label() string { return lv.Direction.label(lv.undirected) }
+// Label returns the direction of the level in words, or "per pair" if its values have no direction, and its rails if any.
+func (lv Level) Label() string {
+	if lv.Rails != nil {
+		return lv.Direction.label(lv.undirected) + " on rail " + formatInts(lv.Rails)
+	}
+	return lv.Direction.label(lv.undirected)
+}
 
 // limitQuorum is the fraction of the ports that must reach a limit for the level to be sought among them (our choice).
 const limitQuorum = 0.2
@@ -130,7 +140,8 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 			healthy, tentative = s.others, s.couldBeChance()
 		}
 	}
-	lv := Level{Direction: w, undirected: t.Undirected, Samples: len(all), Typical: median(healthy), Absolute: limit, tentative: tentative}
+	lv := Level{Direction: w, Rails: t.onlyRails, Samples: len(all), Typical: median(healthy), Absolute: limit}
+	lv.undirected, lv.tentative = t.Undirected, tentative
 	lv.Noise = stdDev(healthy, lv.Typical)
 	lv.Below = lv.Absolute > 0 && lv.Typical < lv.Absolute
 	lv.fewNodes, lv.oneMachine, lv.source = nodes < minNodes, t.OneMachine, l.Source

@@ -27,8 +27,10 @@ func (r *Report) MatrixVerdicts(t *Table) []straggler.PairVerdict {
 			Title: t.Title, Bidirectional: w == Both,
 			Passed: r.Verdict() == record.Pass, Summary: r.summary(t, culprits), Nodes: slowNodes(t, culprits, w),
 		}
-		if i := slices.IndexFunc(r.Levels, func(lv Level) bool { return lv.Direction == w }); i >= 0 {
-			v.Typical, v.SlowBelow = r.Levels[i].Typical, r.Levels[i].Slow
+		for _, lv := range r.Levels {
+			if lv.Direction == w { // the last is that of the slowest slots, so no healthy pair is drawn as slow
+				v.Typical, v.SlowBelow = lv.Typical, lv.Slow
+			}
 		}
 		verdicts = append(verdicts, v)
 	}

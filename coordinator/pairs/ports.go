@@ -30,7 +30,7 @@ func (l *locator) flagPorts() {
 			alone = append(alone, us...)
 			continue
 		}
-		if whole, units, s := l.wholeNode(n, slow); whole {
+		if whole, units, s := l.wholeNode(n, slow); whole && l.t.onlyRails == nil {
 			node := l.portCulprit(Node, n, nil, s, units)
 			l.flag(node, units)
 			// A port that is much slower still has a fault of its own, which would outlast the repair of the node.

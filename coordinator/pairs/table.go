@@ -71,6 +71,7 @@ type Table struct {
 	substitutes []record.Substitute // rails that were not measured
 	streamed    bool                // see TestKind.Streamed
 	uncontended bool                // the samples that a shared link may have slowed are left out, so they show no groups
+	onlyRails   []int               // the samples of other rails are left out; nil: none are
 
 	FailedRuns []record.Finding
 }

@@ -42,7 +42,9 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	top.WriteString(screen.WrapLongLines(b.String()))
 	for _, lv := range r.Levels {
 		for rail := range t.Rails {
-			t.writeMatrix(&top, lv, rail, color)
+			if lv.HasRail(rail) {
+				t.writeMatrix(&top, lv, rail, color)
+			}
 		}
 	}
 	b.Reset()

@@ -37,19 +37,15 @@ func (p *Profile) WarnIfNear(l *Limit, gbps float64, f *record.Finding) {
 	}
 }
 
-// PairLimits returns the profile's limits for pair tests with the given link, memory and message size. Those that
-// it lacks are zero. Of several that apply, the last counts.
-func (p *Profile) PairLimits(link, memory string, bytes int64) pairs.Limits {
-	var l pairs.Limits
-	if p == nil {
-		return l
-	}
-	l.Oversubscription = p.MaxOversubscription
+// pairLimitsOf is PairLimits for one NIC, or for the typical one if nic is "".
+func (p *Profile) pairLimitsOf(nic, link, memory string, bytes int64) pairs.Limits {
+	l := pairs.Limits{Oversubscription: p.MaxOversubscription}
 	bothWays := "" // the origin of that limit
 	for _, x := range p.Limits {
 		if !x.appliesToPairs(link, memory, bytes) {
 			continue
 		}
+		x = p.inSlot(x, nic, memory)
 		l.QueuePairs = max(l.QueuePairs, x.QueuePairs)
 		switch x.Test {
 		case PairTest:

@@ -67,7 +67,8 @@ func nicsOf(n record.Network, source string) *NICs {
 
 // Found is the hardware that most nodes have. Of two halves the better counts, so that faulty nodes lower no limit.
 type Found struct {
-	Network record.Network // without Ports if only their rate is known
+	Network record.Network   // without Ports if only their rate is known
+	Slots   []record.NICSlot // nil unless the data NICs of a node are in unequal slots
 	gpus    gpuSet
 	down    []string // data NICs that are down on all nodes
 	cards   []string // the GPU models, if they are several kinds of card
@@ -103,6 +104,7 @@ func FoundInTopologies(nodes []record.Topology) Found {
 	found.gpus = typical(byModel[found.gpus.model], func(g gpuSet) float64 { return float64(1000*g.count + g.up) })
 	found.gpus.count = cmp.Or(FewestCards(nodes), found.gpus.count)
 	found.Network = typicalNetwork(networks)
+	found.Slots = found.unequalSlots(nodes)
 	found.admitMixedCards(nodes)
 	found.portsAtOnce = cmp.Or(found.gpus.count, maxPorts) // one for each rank
 	return found
@@ -112,6 +114,9 @@ func FoundInTopologies(nodes []record.Topology) Found {
 func FoundInResults(results []record.Result) (found Found) {
 	for i := range results {
 		found.Network = cmp.Or(found.Network, results[i].Network)
+		if found.Slots == nil {
+			found.Slots = results[i].NICSlots
+		}
 		found.gpus.model = cmp.Or(found.gpus.model, gpuModelOf(&results[i]))
 		found.portsAtOnce = max(found.portsAtOnce, railsAtOnce(&results[i]))
 	}
@@ -169,13 +174,9 @@ func downOnAll(nodes []record.Topology) (names []string) {
 // lowers nothing. The NICs that are down on all nodes are left out.
 func networkOf(t *record.Topology, downOnAll []string) record.Network {
 	var working []record.Network
-	var devices []record.NIC
-	cards := map[string]bool{}
-	for _, x := range t.NICs {
-		if x.CarriesData() && x.Role != record.RoleStandIn && !slices.Contains(downOnAll, x.Name) {
-			devices = append(devices, x)
-			cards[cmp.Or(record.Device{PCI: x.PCI}.Card(), x.Name)] = true
-		}
+	devices, cards := dataNICs(t, downOnAll), map[string]bool{}
+	for _, x := range devices {
+		cards[cmp.Or(record.Device{PCI: x.PCI}.Card(), x.Name)] = true
 	}
 	for _, x := range devices {
 		if !x.Works() || *x.Gbps <= 0 {
@@ -187,6 +188,13 @@ func networkOf(t *record.Topology, downOnAll []string) record.Network {
 		working = append(working, n)
 	}
 	return typicalNetwork(working)
+}
+
+// dataNICs returns the NICs that make up a node's network.
+func dataNICs(t *record.Topology, downOnAll []string) []record.NIC {
+	return sliceutil.Filter(t.NICs, func(x record.NIC) bool {
+		return x.CarriesData() && x.Role != record.RoleStandIn && !slices.Contains(downOnAll, x.Name)
+	})
 }
 
 // portOf returns the rates of a working NIC's ports.

@@ -19,7 +19,8 @@ type portMeasurement struct {
 	port  string
 	rail  int // of a pair test
 	value float64
-	bytes int64 // the largest size that the port was measured with
+	bytes int64  // the largest size that the port was measured with
+	limit *Limit // for its slot
 }
 
 // lenience is the share by which a pair may miss a limit with messages below Limit.LenientBelow. One queue pair does not always
@@ -42,16 +43,23 @@ func (p *Profile) NarrowMisses(results []record.Result) (out []record.Finding) {
 // portFindings judges a limit on pairs or on loopback by the best measurement of each port, so that a slow partner does
 // not count against it. There is one finding for the worst port of each node, or for each test of a log.
 func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.Finding) {
-	better := func(a, b portMeasurement) bool { return (a.value < b.value) == (l.Test == LatencyTest) }
+	better := func(a, b portMeasurement) bool {
+		return (a.value/a.limit.Value() < b.value/b.limit.Value()) == (l.Test == LatencyTest)
+	}
 	type key struct{ owner, port string }
 	best := map[key]portMeasurement{}
 	var ports []key
+	names := pairs.PortNames(results)
 	for i := range results {
 		for _, g := range l.portMeasurements(&results[i]) {
 			k := key{g.owner, g.port}
 			old, seen := best[k]
 			if !seen {
 				ports = append(ports, k)
+			}
+			g.limit = l
+			if own := names[g.node]; g.rail < len(own) && p.found.Slots != nil {
+				g.limit = new(p.inSlot(*l, record.PortDevice(own[g.rail]).Name, results[i].Memory))
 			}
 			if seen && !better(g, old) {
 				g = old
@@ -60,7 +68,6 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 			best[k] = g
 		}
 	}
-	names := pairs.PortNames(results)
 	for _, owned := range sliceutil.GroupBy(ports, func(k key) string { return k.owner }) {
 		g := best[owned[0]] // becomes the owner's worst port
 		for _, k := range owned[1:] {
@@ -68,14 +75,14 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 				g = best[k]
 			}
 		}
-		f := p.finding(l, g.node, g.value)
+		f := p.finding(g.limit, g.node, g.value)
 		if own := names[g.node]; g.rail < len(own) {
 			f.Device = record.PortDevice(own[g.rail])
 		}
 		if g.port != "" {
 			f.Got += " on " + g.port
 		}
-		if f.Verdict == record.Fail && g.bytes < int64(l.LenientBelow) && g.value >= (1-lenience)*l.Value() {
+		if f.Verdict == record.Fail && g.bytes < int64(l.LenientBelow) && g.value >= (1-lenience)*g.limit.Value() {
 			f.Verdict, f.Remedy = record.Warn, fmt.Sprintf("repeat the test with messages of %s or more", l.LenientBelow)
 			f.Got += fmt.Sprintf(", with messages of only %s", Size(g.bytes))
 		}

@@ -16,3 +16,10 @@ type Network struct {
 
 	TrainedDown bool `json:"trained_down,omitempty"` // the links of PathGbps are built for more
 }
+
+// NICSlot is what PCIe carries for one data NIC, in Gb/s per direction. The fields are as in Network.
+type NICSlot struct {
+	NIC      string  `json:"nic"`
+	PathGbps float64 `json:"path_gbps"`
+	HostGbps float64 `json:"host_gbps,omitempty"`
+}

@@ -108,6 +108,7 @@ type Result struct {
 	Behind     *Straggler        `json:"behind,omitempty"`       // absent if the run did not probe pairs
 	Inventory  Inventory         `json:"inventory,omitempty"`    // only in the first record of a launch
 	Network    Network           `json:"network,omitzero"`       // of most nodes; only in an acceptance, or with a profile
+	NICSlots   []NICSlot         `json:"nic_slots,omitempty"`    // beside Network, if the NICs of a node are in unequal slots
 	Minimum    float64           `json:"min_gb_per_s,omitempty"` // --min of the run
 	PairLimits *PairLimits       `json:"pair_limits,omitempty"`  // only in the first record of busbw pairs
 	Incident   *Incident         `json:"incident,omitempty"`     // present if the record is not a measurement

@@ -1,0 +1,93 @@
+package pairs
+
+import (
+	"cmp"
+	"slices"
+
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// SlotLimits replace the bandwidths of Limits for the ports of a NIC whose PCIe slot is built for another rate.
+type SlotLimits struct {
+	NIC            string
+	GBps, BothGBps float64
+	Source         string
+}
+
+// likeRails are rails with the same limits.
+type likeRails struct {
+	rails  []int
+	limits SlotLimits // without NIC
+}
+
+// railsByLimit groups the rails by the limits of most nodes' ports, the highest first.
+func (t *Table) railsByLimit(l Limits) (groups []likeRails) {
+	descending := func(a, b SlotLimits) int {
+		return cmp.Or(cmp.Compare(b.GBps, a.GBps), cmp.Compare(b.BothGBps, a.BothGBps))
+	}
+	for rail := range t.Rails {
+		ofNodes := slices.Repeat([]SlotLimits{{GBps: l.GBps, BothGBps: l.BothGBps, Source: l.Source}}, len(t.Nodes))
+		for node := range ofNodes {
+			nic := record.PortDevice(t.railPort(node, rail)).Name
+			if at := slices.IndexFunc(l.Slots, func(s SlotLimits) bool { return s.NIC == nic }); at >= 0 {
+				ofNodes[node] = l.Slots[at]
+			}
+		}
+		slices.SortFunc(ofNodes, descending)
+		typical := ofNodes[(len(ofNodes)-1)/2]
+		typical.NIC = ""
+		at := slices.IndexFunc(groups, func(g likeRails) bool { return g.limits == typical })
+		if at < 0 || l.UnlikeRails {
+			at, groups = len(groups), append(groups, likeRails{limits: typical})
+		}
+		groups[at].rails = append(groups[at].rails, rail)
+	}
+	slices.SortStableFunc(groups, func(a, b likeRails) int { return descending(a.limits, b.limits) })
+	return groups
+}
+
+// judge compares only the rails that have the same limits. A node is good if it is so on all.
+func (t *Table) judge(l Limits) (r *Report) {
+	groups := t.railsByLimit(l)
+	for _, g := range groups {
+		view := *t
+		if len(groups) > 1 {
+			view.onlyRails = g.rails
+			view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool { return slices.Contains(g.rails, s.Rail) })
+		}
+		l.GBps, l.BothGBps, l.Source = g.limits.GBps, g.limits.BothGBps, g.limits.Source
+		own := view.judgeLikeRails(l)
+		for i := range own.Culprits {
+			if c := &own.Culprits[i]; c.Rails == nil {
+				c.Rails = view.onlyRails
+			}
+		}
+		if r == nil {
+			r = own
+		} else {
+			r.merge(own)
+		}
+	}
+	return r
+}
+
+// merge adds the report on other rails.
+func (r *Report) merge(other *Report) {
+	r.Levels, r.Culprits = append(r.Levels, other.Levels...), append(r.Culprits, other.Culprits...)
+	r.Good = sliceutil.Filter(r.Good, func(node string) bool { return slices.Contains(other.Good, node) })
+	r.Next, r.Notes = append(r.Next, other.Next...), sliceutil.Distinct(append(r.Notes, other.Notes...))
+	r.Doubt, r.Open = cmp.Or(r.Doubt, other.Doubt), cmp.Or(r.Open, other.Open)
+	if len(r.Together) == 0 { // the pairs of one round must be disjoint
+		r.Together = other.Together
+	}
+	r.sortCulprits()
+}
+
+// Covers reports whether a culprit was judged against the level.
+func (lv *Level) Covers(c *Culprit) bool {
+	return lv.Direction == c.Direction && (len(c.Rails) == 0 || lv.HasRail(c.Rails[0]))
+}
+
+// HasRail reports whether the level is that of a rail.
+func (lv *Level) HasRail(rail int) bool { return lv.Rails == nil || slices.Contains(lv.Rails, rail) }
