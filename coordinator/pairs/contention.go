@@ -3,6 +3,7 @@ package pairs
 import (
 	"slices"
 
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
@@ -123,6 +124,44 @@ func (c *contention) noisy() bool {
 	return isOften(light.slow, light.all)
 }
 
+// slowPorts returns the units that were slower than most of their rail in all bidirectional tests, also with two partners that
+// are not. Their pairs are no witnesses: the port explains them, and the rate of a faulty link varies.
+func (t *Table) slowPorts(tests []roundTest) map[int]bool {
+	tests = sliceutil.Filter(tests, func(x roundTest) bool { return x.direction == Both })
+	best := make([][]float64, t.Rails)
+	for rail := range best {
+		best[rail] = make([]float64, len(t.Nodes))
+	}
+	for _, x := range tests {
+		for _, s := range x.samples {
+			of := best[s.Rail]
+			of[s.A], of[s.B] = max(of[s.A], s.Value), max(of[s.B], s.Value)
+		}
+	}
+	typical := sliceutil.Map(best, median)
+	isSlow := func(node, rail int) bool { return best[rail][node] < healthyShare*typical[rail] }
+	slow, fastPartner := map[int]bool{}, map[int]int{}
+	note := func(node, partner, rail int) {
+		if u := t.unit(node, rail, duplex); isSlow(node, rail) && !isSlow(partner, rail) {
+			earlier, hasMet := fastPartner[u]
+			slow[u], fastPartner[u] = slow[u] || hasMet && earlier != partner, partner
+		}
+	}
+	for _, x := range tests {
+		for _, s := range x.samples {
+			note(s.A, s.B, s.Rail)
+			note(s.B, s.A, s.Rail)
+		}
+	}
+	return slow
+}
+
+// usesAny reports whether a sample tests one of the units.
+func (t *Table) usesAny(s Sample, units map[int]bool) bool {
+	u := t.units(s)
+	return units[u[0]] || units[u[1]]
+}
+
 // findWitnesses sets rail, alone and together, and reports whether there are enough witnesses.
 func (c *contention) findWitnesses() bool {
 	alone := map[railPath]float64{}
@@ -137,14 +176,14 @@ func (c *contention) findWitnesses() bool {
 	if len(alone) < minWitnesses {
 		return false
 	}
-	slow := map[railPath][]float64{}
+	slow, slowPorts := map[railPath][]float64{}, c.t.slowPorts(c.tests)
 	for _, x := range c.tests {
 		if x.direction != Both || x.pairs == 1 {
 			continue
 		}
 		for _, s := range x.samples {
 			path := railPath{pairOf(s.A, s.B), s.Rail}
-			if straggler.SharedLink.Slow(s.Value, alone[path]) {
+			if straggler.SharedLink.Slow(s.Value, alone[path]) && !c.t.usesAny(s, slowPorts) {
 				slow[path] = append(slow[path], s.Value)
 			}
 		}

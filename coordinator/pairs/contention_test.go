@@ -131,3 +131,20 @@ func TestContendedSamplesAreLeftOut(t *testing.T) {
 	expectByRule(t, "also below half of the fair share", "[97.5 12.5 12.4 60 61 62 63]", kept())
 	expectByRule(t, "the table is unchanged", "true false 12", c.withoutContention().uncontended, c.t.uncontended, len(c.t.Bandwidth))
 }
+
+// The link of n0 has half speed, and its results vary. That is no evidence of a shared link, but the same loss of healthy nodes is.
+func TestSlowNodeIsNoWitness(t *testing.T) {
+	const alone = "0-1=%g; 2-3=100;"
+	const rounds = "0-1=42 2-3=88 4-5=100; 0-1=42 2-3=88 4-5=100; 0-2=49 1-4=100 3-5=100; 0-3=50 1-5=100 2-4=100;" +
+		"0-4=49 1-3=100 2-5=100; 0-5=50 1-2=100 3-4=100"
+	for gbps, isShared := range map[float64]bool{50: false, 100: true} {
+		r, err := Judge(tableOf(fmt.Sprintf(alone, gbps)+rounds), Limits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		isNamed := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Kind == Node && c.Nodes[0] == "n0" })
+		if (r.Sharing != nil) != isShared || isNamed == isShared {
+			t.Errorf("n0 reaches %g GB/s alone: shared links %+v, culprits %+v", gbps, r.Sharing, r.Culprits)
+		}
+	}
+}

@@ -116,9 +116,10 @@ func (s *survey) measureWitnesses(l Limits) error {
 		if err := s.measure([][2]int{{w.A, w.B}}, Both); err != nil {
 			return err
 		}
-		faster += stats.Bit(slices.ContainsFunc(s.t.Bandwidth[before:], func(alone Sample) bool {
+		isFaster := slices.ContainsFunc(s.t.Bandwidth[before:], func(alone Sample) bool {
 			return alone.Rail == w.Rail && straggler.SharedLink.Slow(w.Value, alone.Value)
-		}))
+		})
+		faster += stats.Bit(isFaster && !s.t.usesAny(w, s.t.slowPorts(s.t.roundTests())))
 	}
 	if faster < minWitnesses {
 		return nil
