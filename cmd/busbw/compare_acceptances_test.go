@@ -152,9 +152,7 @@ func TestAcceptancesAreJoinedByStoredFields(t *testing.T) {
 	tests := 0
 	editTests(t, "dec", func(test map[string]any) {
 		tests++
-		if test["id"] != nil || test["collective"] != nil {
-			test["name"], test["heading"] = "reworded", "reworded"
-		}
+		test["name"], test["heading"] = "reworded", "reworded"
 	})
 	if joined := strings.Count(want, " 0.0 %"); joined != tests {
 		t.Errorf("%d of %d tests have a row of their own:\n%s", joined, tests, want)

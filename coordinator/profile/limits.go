@@ -256,9 +256,9 @@ func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {
 func SetCollective(m *record.Measured, r *record.Result, nodes int) {
 	size := nominalSize(r.RequestedBytes())
 	m.Heading, m.Network = fmt.Sprintf("%s %s", r.Op, size), nodes > 1
+	m.Collective = record.CollectiveTest{Op: r.Op, Size: size.String(), Nodes: nodes}
 	if m.Network {
 		m.Heading += fmt.Sprintf(", %d nodes", nodes)
-		m.Collective = record.CollectiveTest{Op: r.Op, Size: size.String(), Nodes: nodes}
 	}
 	if r.InGPU() {
 		m.Op, m.Bytes, m.Ranks = r.Op, int64(size), r.Ranks
@@ -273,8 +273,9 @@ func SetCollective(m *record.Measured, r *record.Result, nodes int) {
 // measured returns v, in GB/s or seconds, beside the limit.
 func (l *Limit) measured(v float64) record.Measured {
 	if l.AtMost > 0 {
-		return record.Measured{Test: l.Describe(), Heading: fmt.Sprintf("latency p%d", cmp.Or(l.Percentile, 50)), Network: true,
-			Unit: "µs", Value: v * 1e6, Limit: l.Value() * 1e6, AtMost: true}
+		percentile := cmp.Or(l.Percentile, 50)
+		return record.Measured{Test: l.Describe(), Heading: fmt.Sprintf("latency p%d", percentile), Network: true,
+			ID: record.LatencyTest(percentile), Unit: "µs", Value: v * 1e6, Limit: l.Value() * 1e6, AtMost: true}
 	}
 	return record.Measured{Test: l.Describe(), Unit: "GB/s", Value: v, Limit: l.Value()}
 }

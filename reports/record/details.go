@@ -2,6 +2,7 @@ package record
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -92,7 +93,7 @@ type Measured struct {
 	Network bool   // it was measured between nodes
 
 	ID         TestID         // "" for a collective
-	Collective CollectiveTest // zero unless it is a collective between nodes
+	Collective CollectiveTest // zero unless it is a collective
 
 	// Of a collective in GPU memory; zero otherwise.
 	Op    string
@@ -113,7 +114,7 @@ func (m *Measured) AddCondition(keyword string) {
 // TestID identifies a test of a port or a device, so that it can be found in another acceptance.
 type TestID string
 
-// The tests other than those of DeviceTest.
+// The tests other than those of DeviceTest and LatencyTest.
 const (
 	PortOneWayTest   TestID = "port_one_way"
 	PortBothWaysTest TestID = "port_both_ways"
@@ -128,7 +129,10 @@ func DeviceTest(op string, inGPU bool) TestID {
 	return TestID(op)
 }
 
-// CollectiveTest identifies a collective between nodes, so that it can be found in another acceptance.
+// LatencyTest returns the id of a percentile of the latency between nodes.
+func LatencyTest(percentile int) TestID { return TestID("latency_p" + strconv.Itoa(percentile)) }
+
+// CollectiveTest identifies a collective, so that it can be found in another acceptance.
 type CollectiveTest struct {
 	Op         string `json:"op"`
 	Size       string `json:"size"` // nominal, as in a profile: "8 GiB"
@@ -152,7 +156,7 @@ type NodeTest struct {
 	Network  bool   `json:"network,omitempty"`  // it is measured between nodes
 
 	ID         TestID         `json:"id,omitempty"`        // absent for a collective
-	Collective CollectiveTest `json:"collective,omitzero"` // absent unless it is a collective between nodes
+	Collective CollectiveTest `json:"collective,omitzero"` // absent unless it is a collective
 }
 
 // NodeRow is a row of a NodeTable.

@@ -54,12 +54,14 @@ func (r *Result) UpgradeGaps() {
 	}
 }
 
-var oldCollectiveHeading = lazyregexp.New(`^(\S+) ([^,]+), (\d{1,7}) nodes(?:, (.+))?$`)
+var oldCollectiveHeading = lazyregexp.New(`^(\S+) (\d[^,]*)(?:, (\d{1,7}) nodes)?(?:, (.+))?$`)
 
 // oldTestIDs is indexed by the headings of release 0.8 and earlier, and must not follow today's.
 var oldTestIDs = map[string]TestID{
 	"port, one way":            PortOneWayTest,
 	"port, both ways":          PortBothWaysTest,
+	"latency p50":              LatencyTest(50),
+	"latency p99":              LatencyTest(99),
 	"compute rate":             ComputeTest,
 	"nic loopback":             DeviceTest(NICLoopback, false),
 	"nic loopback, GPU memory": DeviceTest(NICLoopback, true),
@@ -77,7 +79,7 @@ func (d *Details) UpgradeTests() {
 		t.ID = oldTestIDs[cmp.Or(t.Heading, t.Name)]
 		if m := oldCollectiveHeading.FindStringSubmatch(t.Heading); m != nil {
 			nodes, _ := strconv.Atoi(m[3])
-			t.Collective = CollectiveTest{Op: m[1], Size: m[2], Nodes: nodes, Conditions: m[4]}
+			t.Collective = CollectiveTest{Op: m[1], Size: m[2], Nodes: max(1, nodes), Conditions: m[4]}
 		}
 	}
 	for i := range d.Collectives {
