@@ -58,6 +58,7 @@ func (d *Design) describe(described bool) []record.ModelFact {
 			add("note", "tree is predicted as an earlier release measured it, through all ranks; "+
 				"this release's tree of nodes sends less between nodes, so measure it again")
 		}
+		add(unknownLabel, m.Measured.openRates()...)
 		add("paths", m.Measured.links...)
 		add("fabric", m.fabricBeyond(m.Measured.Nodes, described))
 		add("skipped", m.Measured.Skipped...)

@@ -117,12 +117,13 @@ func calibrate(results []record.Result, layout, described *Cluster) (*Machine, e
 	if knowsIntra := len(paths[record.IntraScope]) > 0 || c.NVLink.GBps.isSet(); !knowsIntra && !m.onePath {
 		m.networkOnly = slices.ContainsFunc(timed, func(t timedPoint) bool { return usesBothPaths(&t.Result) })
 	}
+	machine := c.Described()
+	describedPaths := map[string]PathModel{record.IntraScope: machine.Intra, record.CrossScope: machine.Cross}
 	for _, path := range []string{record.IntraScope, record.CrossScope, record.GlobalScope} {
-		if err := m.fit(path, paths[path]); err != nil {
+		if err := m.fit(path, paths[path], describedPaths[path]); err != nil {
 			return nil, err
 		}
 	}
-	machine := c.Described()
 	machine.Measured = m
 	machine.oneRail = layout == nil && nics == 0
 	machine.throughAllRanks = m.earlierTrees && c.NICs == 1
@@ -393,7 +394,7 @@ func chunkAndChannels(config map[string]string) (chunk int64, channels int) {
 }
 
 // fit fits a path once per operation, algorithm and rank count, and once per rank count over all algorithms.
-func (m *Measured) fit(path string, points []point) error {
+func (m *Measured) fit(path string, points []point, described PathModel) error {
 	type key struct {
 		op        collectives.Op
 		algorithm string
@@ -408,6 +409,7 @@ func (m *Measured) fit(path string, points []point) error {
 	for k, ps := range groups {
 		counts[k], groups[k] = len(ps), thinPoints(ps)
 	}
+	byRanks := map[int][]Fit{}
 	for k, ps := range groups {
 		f := Fit{Path: path, Op: k.op, Algorithm: k.algorithm, Ranks: k.ranks, Points: counts[k]}
 		all := groups[key{0, "", k.ranks}]
@@ -421,7 +423,16 @@ func (m *Measured) fit(path string, points []point) error {
 		if err != nil {
 			return fmt.Errorf("fit of %s %s %s: %w", path, k.op, k.algorithm, err)
 		}
-		m.Fits = append(m.Fits, f)
+		byRanks[k.ranks] = append(byRanks[k.ranks], f)
+	}
+	for ranks, fits := range byRanks {
+		all, common := groups[key{0, "", ranks}], fits[slices.IndexFunc(fits, func(f Fit) bool { return f.Algorithm == "" })].Model
+		if !common[0].Single && !showsRate(all, common) {
+			if err := leaveRateOpen(fits, all, described); err != nil {
+				return fmt.Errorf("fit of %s: %w", path, err)
+			}
+		}
+		m.Fits = append(m.Fits, fits...)
 	}
 	slices.SortFunc(m.Fits, func(a, b Fit) int {
 		return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Op, b.Op), cmp.Compare(a.Algorithm, b.Algorithm),
@@ -473,7 +484,7 @@ func interpolate(v, w PathModel, share float64) PathModel {
 	var out PathModel
 	for _, n := range upTo {
 		a, b := v.bandFor(n), w.bandFor(n)
-		c := Band{UpTo: n, Single: a.Single || b.Single}
+		c := Band{UpTo: n, Single: a.Single || b.Single, OpenAbove: max(a.OpenAbove, b.OpenAbove)}
 		for e := range c.At {
 			c.At[e] = collectives.Class{Alpha: mix(a.At[e].Alpha, b.At[e].Alpha), GBps: mix(a.At[e].GBps, b.At[e].GBps)}
 		}

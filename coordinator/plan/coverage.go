@@ -140,9 +140,14 @@ func (m *Measured) coverageOf(op collectives.Op, algorithm string, nodes int, by
 var ErrOneSize = errors.New("only one message size was measured, which cannot separate latency from bandwidth: " +
 	"measure small and large sizes")
 
-// checkPredictable returns ErrOneSize if a path was measured at a single message size and bytes is more than a
-// factor of two away from the measured sizes.
-func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes int64, nodes int) error {
+// measuredPath is the fitted model of a path.
+type measuredPath struct {
+	name  string
+	model PathModel
+}
+
+// measuredPaths returns the fitted paths that an algorithm uses on a number of nodes.
+func (m *Machine) measuredPaths(op collectives.Op, algorithm string, nodes int) (paths []measuredPath) {
 	if m.Measured == nil {
 		return nil
 	}
@@ -159,7 +164,18 @@ func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes in
 		if m.onePath(nodes) {
 			w = m.Measured.pathModel(record.GlobalScope, op, algorithm, nodes*m.GPUs)
 		}
-		if w == nil || !w[0].Single {
+		if w != nil {
+			paths = append(paths, measuredPath{path, w})
+		}
+	}
+	return paths
+}
+
+// checkPredictable returns ErrOneSize if a path was measured at a single message size and bytes is more than a
+// factor of two away from the measured sizes.
+func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes int64, nodes int) error {
+	for _, path := range m.measuredPaths(op, algorithm, nodes) {
+		if !path.model[0].Single {
 			continue
 		}
 		for k, most := range m.Measured.maxBytes {
@@ -167,7 +183,7 @@ func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes in
 				return nil
 			}
 		}
-		return fmt.Errorf("%s %s of %s: %s: %w", op, algorithm, textfmt.Size(bytes), path, ErrOneSize)
+		return fmt.Errorf("%s %s of %s: %s: %w", op, algorithm, textfmt.Size(bytes), path.name, ErrOneSize)
 	}
 	return nil
 }

@@ -30,6 +30,8 @@
 //   - One size cannot separate α from B. Such an algorithm scales the fit of all algorithms (†). If all have the same
 //     single size, the range is half to twice the time, and other sizes are refused.
 //   - An algorithm that was measured only where latency dominates follows the fit of all algorithms at larger messages.
+//   - If no message was a whole chunk, and none above 16 KiB spent a third of its time on bandwidth, B is only known to be at least
+//     what the results reached. The range of larger messages then extends to the described rate, or the fastest product's.
 //   - The algorithm "best" prefers those that were measured at this size and scope. A note names any other that might
 //     be faster.
 //

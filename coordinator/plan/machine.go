@@ -31,6 +31,8 @@ type Band struct {
 	Alpha, GBps Range                // seconds and GB/s; separate ranges, whereas At varies both together
 	// Single is set if only one message size was measured, which cannot separate α from B.
 	Single bool
+	// OpenAbove is the size of the largest measured collective if that shows only a lower bound of B, and otherwise 0.
+	OpenAbove int64
 }
 
 // Described returns the machine that the description alone defines.

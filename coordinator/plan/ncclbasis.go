@@ -27,7 +27,6 @@ func (f *ncclFit) source() string {
 
 // labelOf says how well the rate of a link is known. It is fitted only if the link took a good part of some peak's time.
 func (f *ncclFit) labelOf(l link) string {
-	const minShare = 1.0 / 3
 	measured := &f.system
 	if f.original != nil {
 		measured = f.original
@@ -37,7 +36,7 @@ func (f *ncclFit) labelOf(l link) string {
 		return unknownLabel
 	case l == innerLink && f.deviations()[l] == assumedRateDeviation:
 		return assumedLabel
-	case slices.ContainsFunc(f.peaks(), func(p ncclPoint) bool { return l.share(p.estimateOn(measured).Shares) > minShare }):
+	case slices.ContainsFunc(f.peaks(), func(p ncclPoint) bool { return l.share(p.estimateOn(measured).Shares) > minFittedShare }):
 		return fittedLabel
 	}
 	return assumedLabel

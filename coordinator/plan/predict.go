@@ -21,6 +21,7 @@ type Prediction struct {
 	Seconds      float64
 	Low, High    float64 // seconds in the best and worst case
 	Terms        []Term  // components of the time, largest first
+	OpenRate     bool    // it needs a bandwidth that the measurements do not determine, so it has no Terms
 	Extrapolated []string
 	Note         string // optional footnote
 }
@@ -47,6 +48,9 @@ func (m *Machine) predict(op collectives.Op, algorithm string, bytes int64, node
 	terms, err := s.terms()
 	if err != nil {
 		return p, err
+	}
+	if p.OpenRate = m.hasOpenRate(op, algorithm, bytes, nodes); p.OpenRate {
+		terms = nil
 	}
 	cases := []simulation{{e: bestCase}, {e: likelyCase, known: likely}, {e: worstCase}}
 	for _, t := range terms {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -73,7 +74,7 @@ func (m *Machine) WriteFits(w io.Writer) error {
 			switch unbounded := 0.01 / minInverseGBps; { // a borrowed fit scales the bound
 			case b.GBps.Low >= unbounded:
 				rate = "—"
-			case b.GBps.High >= unbounded:
+			case b.GBps.High >= unbounded, b.OpenAbove > 0:
 				rate = "at least " + rateText(b.GBps.Low)
 			}
 			alpha := rangeText(b.Alpha, textfmt.Time)
@@ -111,7 +112,7 @@ func writeTable(w io.Writer, predictions []Prediction) error {
 		bus := Range{Low: p.busbw(p.High), High: p.busbw(p.Low)}
 		rows = append(rows, []string{p.Op.String(), fmt.Sprint(p.Nodes), fmt.Sprint(p.Ranks), textfmt.Size(p.asked()), p.Algorithm,
 			textfmt.Time(p.Seconds) + p.extrapolationMark(), p.timeRange(), rateText(p.busbw(p.Seconds)),
-			rangeText(bus, rateText), p.bottlenecks()})
+			rangeText(bus, rateText), cmp.Or(p.bottlenecks(), p.bottleneck())})
 	}
 	heads := []string{"OP", "NODES", "RANKS", "SIZE", "ALGORITHM", "TIME", "TIME RANGE", "BUSBW", "BUSBW RANGE", "BOUND BY"}
 	return terminal.Draw(w, heads, "lrrrlrlrll", rows)
@@ -213,6 +214,9 @@ func rateText(gbps float64) string {
 
 // bottleneck returns the name of the largest term, or "" if there is none.
 func (p *Prediction) bottleneck() string {
+	if p.OpenRate {
+		return unknownLabel
+	}
 	if len(p.Terms) == 0 {
 		return ""
 	}
