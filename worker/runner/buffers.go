@@ -260,7 +260,7 @@ func (r *runner) allocate(c *activeCase, b launch.CaseBody) (refused string, err
 	}
 	if need > have {
 		r.active = nil
-		return fmt.Sprintf("%d ranks need %.1f GiB for %s of %d bytes and %.1f GiB are available to them",
+		return fmt.Sprintf("%d ranks need %.2f GiB for %s of %d bytes and %.2f GiB are available to them",
 			len(r.ranks), toGiB(need), c.Op, c.Count*int64(c.Dtype.Size()), toGiB(have)), nil
 	}
 	if err := r.onActiveRanks(func(k *rank) error { return k.slots.allocate(b.HugePages, nil) }); err != nil {
@@ -353,7 +353,7 @@ func (r *runner) allocateGPU(c *activeCase, b launch.CaseBody) (refused string, 
 		}
 		if need := k.slots.bytes(); need > have {
 			r.active = nil
-			return fmt.Sprintf("rank %d needs %.1f GiB for %s of %d bytes and %s has %.1f GiB for it",
+			return fmt.Sprintf("rank %d needs %.2f GiB for %s of %d bytes and %s has %.2f GiB for it",
 				k.global, toGiB(need), c.Op, c.Count*int64(c.Dtype.Size()), k.gpuCtx.Device, toGiB(have)), nil
 		}
 	}
