@@ -47,6 +47,7 @@ A profile sets the limits that the nodes must reach (busbw profile list).
 --profile auto builds one from the hardware that most nodes have, and saves it
 with the reports. --network states the ports that were ordered.
 Without a profile, nodes are compared with each other, which needs at least five.
+Two to four nodes get the profile auto, or pass by filling their Ethernet links.
 On a node with GPUs, a profile without --join tests that node alone. Without
 any limits, that profile is auto.
 
@@ -88,6 +89,7 @@ not apply are listed and do not affect the status.`,
 				return err
 			}
 			f.sayWhatAVerdictNeeds(cmd.Flags(), cmd.ErrOrStderr())
+			f.AutoIfFew = f.cluster.join != nil && !f.only.given && !f.hasLimits(cmd.Flags())
 			f.StrictBudget = cmd.Flags().Changed("budget")
 			f.Invocation.Sweep, f.Invocation.IsLocal = f.sweepCommand(cmd.Flags()), f.cluster.targetFlags() == ""
 			if !cmd.Flags().Changed("bytes") {

@@ -42,8 +42,11 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err 
 // isBare reports whether the user gave neither nodes nor limits.
 func (f *acceptFlags) isBare(fl *pflag.FlagSet) bool {
 	hasNodes := f.cluster.join != nil || fl.Changed("local")
-	hasLimits := f.profile.given() || fl.Changed("min") || fl.Changed("min-both")
-	return !hasNodes && !hasLimits
+	return !hasNodes && !f.hasLimits(fl)
+}
+
+func (f *acceptFlags) hasLimits(fl *pflag.FlagSet) bool {
+	return f.profile.given() || fl.Changed("min") || fl.Changed("min-both")
 }
 
 // sayWhatAVerdictNeeds tells such a user that the local workers are only a trial.

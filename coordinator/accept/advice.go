@@ -139,7 +139,9 @@ func (in *Input) adviseOnUnknown(r *Report, retest *retester) advice {
 	}
 	if doubt != "" || len(r.Gaps) == 0 {
 		why := in.withUnconfirmedNode(cmp.Or(doubt, "nothing was verified"))
-		return advice{findings: "unknown: " + why, command: in.followUpCommand(record.AcceptVerb)}
+		a := in.followUp(record.AcceptVerb)
+		a.findings = "unknown: " + why
+		return a
 	}
 	a := advice{findings: "unknown: " + in.withUnconfirmedNode(r.Gaps[0]), command: retest.ofAll(nil), isListed: true}
 	if f := r.firstWithRemedy(findingid.RequiredTest); f != nil && (!r.hasSkippedStage() || in.Untested[f.Node].Skipped) {

@@ -96,7 +96,8 @@ func (in *Input) concludeTable() conclusion.Conclusion {
 		c.Behind, c.Next = inconclusive(&broken[0]), thenRetest(broken[0].Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown {
 		c.Behind = "unknown: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
-		c.Next = in.followUpCommand("pairs")
+		followUp := in.followUp(record.PairsVerb)
+		c.Next = followUp.next()
 		if len(good) == len(all) && len(r.Culprits) > 0 {
 			if cu := &r.Culprits[0]; cu.GPUs && cu.Kind == pairs.Uplink {
 				c.Behind = textfmt.OneLine(fmt.Sprintf("%s GB/s between %s: normal across sockets or bridges, a fault with NVSwitches",
@@ -237,27 +238,26 @@ func (in *Input) baseConclusion(v record.Verdict) conclusion.Conclusion {
 	return c
 }
 
-// followUpCommand returns the command that resolves an inconclusive test: one with limits if there are too few
-// nodes to compare, otherwise a longer one.
-func (in *Input) followUpCommand(verb string) string {
-	if in.Pairs != nil && in.Pairs.Doubt != "" && slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.TooFewNodes() }) {
-		again := in.command(verb)
-		if in.JoinFlags == "" { // the measurements were imported
-			again = "busbw pairs --from FILE"
-		}
-		for _, lv := range in.Pairs.Levels {
-			flag, value := " --min ", "GB/s"
-			if lv.Direction == pairs.Both && !in.Table.Undirected {
-				flag = " --min-both "
-			}
-			if lv.Absolute > 0 {
-				value = fmt.Sprint(lv.Absolute)
-			}
-			again += flag + value
-		}
-		return again + "  # what each pair must reach"
+// followUp returns what resolves an inconclusive test: limits if there are too few nodes to compare, otherwise a longer test.
+// No command is printed that needs a value from the user.
+func (in *Input) followUp(verb string) advice {
+	areTooFew := in.Pairs != nil && in.Pairs.Doubt != "" &&
+		slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.TooFewNodes() })
+	if !areTooFew {
+		return advice{command: in.withLongerTests().command(verb) + "  # when nothing else runs"}
 	}
-	return in.withLongerTests().command(verb) + "  # when nothing else runs"
+	if in.Profile == nil && in.JoinFlags != "" && pairs.KindOf(in.Results).Streamed {
+		return advice{command: in.command(verb) + " --profile " + profile.Auto}
+	}
+	var flags []string
+	for _, lv := range in.Pairs.Levels {
+		if lv.Direction == pairs.Both && !in.Table.Undirected {
+			flags = append(flags, "--min-both")
+		} else {
+			flags = append(flags, "--min")
+		}
+	}
+	return advice{remedy: "add " + strings.Join(flags, " and ") + " with the GB/s that each pair must reach"}
 }
 
 // validationFailure returns the validation line if any result has wrong data, and "" otherwise.

@@ -53,6 +53,7 @@ func TestConcludePairs(t *testing.T) {
 
 // With too few nodes, the next step is a limit, not a longer test. Nodes that are all below a limit do not pass.
 func TestConcludeLimits(t *testing.T) {
+	const addMin = "add --min with the GB/s that each pair must reach"
 	for _, c := range []struct {
 		name, reach         string
 		nodes               int
@@ -60,8 +61,8 @@ func TestConcludeLimits(t *testing.T) {
 		says, next, accepts string
 	}{
 		{"few, measured", "--local 4x1", 4, pairs.Limits{}, "UNKNOWN: none of 4 nodes could be verified",
-			"busbw pairs --local 4x1 --min GB/s  # what each pair must reach", "busbw accept --local 4x1 --min GB/s  # what each pair must reach"},
-		{"few, read", "", 4, pairs.Limits{}, "UNKNOWN: none of 4 nodes could be verified", "busbw pairs --from FILE --min GB/s  # what each pair must reach", ""},
+			addMin, addMin},
+		{"few, read", "", 4, pairs.Limits{}, "UNKNOWN: none of 4 nodes could be verified", addMin, ""},
 		{"few, and a limit", "--local 4x1", 4, pairs.Limits{GBps: 40}, "PASS: all 4 nodes passed", "", ""},
 		{"all below", "--local 6x1", 6, pairs.Limits{GBps: 90}, "FAIL: every pair is below the limit; no single node is the cause", "", ""},
 	} {
@@ -358,7 +359,7 @@ func TestSummariesUseFields(t *testing.T) {
 func TestFollowUpMeasuresForLonger(t *testing.T) {
 	for given, want := range map[time.Duration]string{0: "500ms", 5 * time.Millisecond: "500ms", 2 * time.Second: "4s"} {
 		in := Input{Invocation: Invocation{JoinFlags: "--join a", TestTime: given}}
-		if got := in.followUpCommand("pairs"); !strings.HasPrefix(got, "busbw pairs --join a --time "+want+"  #") {
+		if got := in.followUp("pairs").command; !strings.HasPrefix(got, "busbw pairs --join a --time "+want+"  #") {
 			t.Errorf("after --time %s: %s", given, got)
 		}
 	}

@@ -27,6 +27,7 @@ type AcceptOptions struct {
 	GPUBytes     int64                       // size of the collectives in GPU memory; 0: Bytes
 	Invocation   accept.Invocation           // for the commands that the report suggests
 	Profile      *profile.Profile            // nil: nodes are compared with each other
+	AutoIfFew    bool                        // without Profile, nodes that are too few for that get the profile auto
 	Nodes        int                         // expected number of nodes; 0: unknown
 	Expect       []string                    // expected host names; with Only, those of the delivery, which need not be present
 	Only         []string                    // nodes to accept, for which partners are chosen; nil: all

@@ -105,7 +105,13 @@ func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
 }
 
 func (a *acceptRun) pairLimits(link, memory string) pairs.Limits {
-	return a.opts.Limits(a.opts.Profile, link, memory)
+	dataInterface := map[string]string{}
+	for _, m := range a.members {
+		dataInterface[m.Host] = m.Data.Iface
+	}
+	limits := a.opts.Limits(a.opts.Profile, link, memory)
+	limits.LineGBps = a.opts.Profile.InterfaceGbps(a.input.Topologies, dataInterface) / 8
+	return limits
 }
 
 // pairsInHost tests members in host memory, with a few partners. The limits apply only if

@@ -4,10 +4,14 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/profile"
 	"busbw/reports/atomicfile"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // autoProfileName is the file in which an acceptance saves the profile that it has built.
@@ -17,18 +21,44 @@ const autoProfileName = "auto-profile.yaml"
 // for the checks. It is built from the second: just after a boot, links may come up between the two.
 func (a *acceptRun) inspectWithProfile(ctx context.Context, members []cluster.Member) (answers inspection, err error) {
 	auto := a.opts.Profile
+	if answers, err = a.inspectUntilSteady(ctx, members, a.statedGbps()); err != nil {
+		return answers, err
+	}
+	if a.needsAuto(answered(answers.topologies, answers.errs)) {
+		fmt.Fprintf(a.Errs, "busbw: note: fewer than %d nodes cannot be compared with each other, so the profile is %s\n",
+			accept.ComparedNodes, profile.Auto)
+		auto = profile.NewAuto()
+	}
 	if !auto.IsAuto() {
-		return a.inspectUntilSteady(ctx, members, a.portGbps())
+		return answers, nil
 	}
-	gbps := 0.0
-	for range 2 {
-		if answers, err = a.inspectUntilSteady(ctx, members, gbps); err != nil {
-			return answers, err
-		}
-		a.opts.Profile = auto.For(profile.FoundInTopologies(answered(answers.topologies, answers.errs)))
-		a.input.Profile, gbps = a.opts.Profile, a.portGbps()
+	a.buildProfile(auto, answers)
+	if answers, err = a.inspectUntilSteady(ctx, members, a.portGbps()); err != nil {
+		return answers, err
 	}
+	a.buildProfile(auto, answers)
 	return answers, a.saveAutoProfile()
+}
+
+// statedGbps is portGbps before the first inspection.
+func (a *acceptRun) statedGbps() float64 {
+	if a.opts.Profile.IsAuto() {
+		return 0
+	}
+	return a.portGbps()
+}
+
+func (a *acceptRun) buildProfile(auto *profile.Profile, answers inspection) {
+	a.opts.Profile = auto.For(profile.FoundInTopologies(answered(answers.topologies, answers.errs)))
+	a.input.Profile = a.opts.Profile
+}
+
+// needsAuto reports whether no node could pass without a profile, and the profile auto has a limit for their ports.
+func (a *acceptRun) needsAuto(nodes []record.Topology) bool {
+	areTooFew := len(a.members) > 1 && len(a.members) < accept.ComparedNodes
+	hasPorts := func(t record.Topology) bool { return slices.ContainsFunc(t.NICs, record.NIC.Works) }
+	allHavePorts := len(nodes) > 0 && sliceutil.All(nodes, hasPorts)
+	return a.opts.AutoIfFew && a.opts.Profile == nil && areTooFew && allHavePorts
 }
 
 // saveAutoProfile saves the profile that was built. The re-test uses that file, because a few repaired nodes may not be like most.

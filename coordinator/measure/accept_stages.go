@@ -156,9 +156,9 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 // noRDMARemedy returns the remedy if a profile or --network counts ports, and no node has an RDMA device.
 // fitting is the result of profile.Fitting.
 func noRDMARemedy(fitting string) string {
-	const remedy = "only RDMA ports count, and no node has one: check the driver of the NICs; if they have no RDMA, "
+	const remedy = "no node has an RDMA port: check the driver of the NICs; if they have no RDMA, "
 	if fitting == "" {
-		return remedy + "omit --profile and --network"
+		return remedy + "omit --profile, and give --network only the number and rate of their interfaces"
 	}
 	return remedy + "use --profile " + fitting + " without --network"
 }
@@ -296,7 +296,8 @@ func whyNoRDMA(hidden launch.HiddenPorts) (id, remedy string) {
 	case launch.NoUverbs:
 		return findingid.RDMADevice, "load ib_uverbs on the node (modprobe ib_uverbs); if the worker has a container, restart that"
 	}
-	return findingid.NICLoopback, "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP"
+	return findingid.NICLoopback, "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP; " +
+		"if it is built without RDMA, leave it out with --exclude, or test all nodes over TCP with NCCL_IB_DISABLE=1"
 }
 
 func (a *acceptRun) ranksOf(m cluster.Member) int {

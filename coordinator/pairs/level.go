@@ -21,6 +21,8 @@ type Limits struct {
 	Oversubscription float64
 	// PortsTested means that another test judges the ports, so a pair is slow only if its place in the fabric cannot explain it.
 	PortsTested bool
+	// LineGBps is the line rate of interfaces for which no source has a limit; 0 if unknown. A few nodes pass by reaching it.
+	LineGBps float64
 	// Slots has the NICs with other limits.
 	Slots []SlotLimits
 	// UnlikeRails means that the slots differ, and that the port of a rail is unknown. No two rails are then compared.

@@ -42,6 +42,9 @@ func (p *Profile) fromHardware(found Found) *Profile {
 		groups = slices.DeleteFunc(known.Include, func(name string) bool { return name == portGroup })
 	}
 	switch {
+	case p.isOrdered() && found.overTCP && known == nil && p.NICs.network().Link == "":
+		interfaces := *p.NICs
+		interfaces.Fabric, out.NICs = tcpFabric, &interfaces
 	case p.isOrdered():
 	case found.Network.Ports > 0:
 		out.NICs = nicsOf(found.Network, asFound)
@@ -57,7 +60,7 @@ func (p *Profile) fromHardware(found Found) *Profile {
 			title[0] = "an assumed " + title[0]
 		}
 	}
-	if out.NICs != nil {
+	if out.NICs != nil && out.NICs.Fabric != tcpFabric {
 		groups = append(groups, pairGroup(out.NICs.network()))
 		if !p.isOrdered() {
 			title = append(title, describeNetwork(out.NICs.network()))

@@ -73,10 +73,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		want := expectation{strings.TrimSpace(fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link)), n.Source}
 		device = record.Device{Class: record.NICs}
 		byState := map[string][]string{}
-		for _, x := range t.NICs {
-			if !x.CarriesData() || x.Role == record.RoleStandIn {
-				continue
-			}
+		for _, x := range n.dataNICs(t) {
 			text := "down"
 			if x.Works() {
 				text = fmt.Sprintf("%g Gb/s", *x.Gbps)
@@ -118,7 +115,7 @@ func (p *Profile) CheckHardware(t record.Topology) []record.Finding {
 // workingPorts returns how many of the profile's ports a node has.
 func (n *NICs) workingPorts(t record.Topology) int {
 	ports := 1e-6 // shares may not add up exactly
-	for _, x := range t.NICs {
+	for _, x := range n.dataNICs(t) {
 		if x.Works() {
 			ports += n.portsIn(x)
 		}

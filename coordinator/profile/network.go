@@ -73,6 +73,8 @@ type Found struct {
 	down    []string // data NICs that are down on all nodes
 	cards   []string // the GPU models, if they are several kinds of card
 
+	overTCP bool // no node has an RDMA device
+
 	portsAtOnce int // the most ports of a node that a pair test loads together
 }
 
@@ -87,7 +89,7 @@ type gpuSet struct {
 
 // FoundInTopologies returns the hardware of most nodes.
 func FoundInTopologies(nodes []record.Topology) Found {
-	found := Found{down: downOnAll(nodes)}
+	found := Found{down: downOnAll(nodes), overTCP: len(nodes) > 0 && sliceutil.All(nodes, hasOnlyInterfaces)}
 	var networks []record.Network
 	byModel := map[string][]gpuSet{}
 	for i := range nodes {

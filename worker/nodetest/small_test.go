@@ -108,7 +108,11 @@ func TestSmallMachinesWorkByDefault(t *testing.T) {
 				requireAllPlatforms(t)
 			}
 			t.Parallel()
-			u := newUser(t, smallMachine(p.Name, 1))
+			m := smallMachine(p.Name, 1)
+			if *defaults && len(m.gpus) == 1 { // the default run puts four ranks on it
+				m.CUDA = append([]string{"FAKECUDA_MEM=256"}, m.CUDA...)
+			}
+			u := newUser(t, m)
 			for _, line := range firstCommands {
 				u.follow(line)
 			}
