@@ -155,7 +155,11 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 
 // noRDMARemedy returns the remedy if a profile or --network counts ports, and no node has an RDMA device.
 // fitting is the result of profile.Fitting.
-func noRDMARemedy(fitting string) string {
+func noRDMARemedy(p *profile.Profile, fitting string) string {
+	if p.CountsInterfaces() {
+		return "check the cables and the speed of the links (ethtool), and the driver of any RDMA NIC; " +
+			"if the nodes have the ports that were ordered, state these with --network"
+	}
 	const remedy = "no node has an RDMA port: check the driver of the NICs; if they have no RDMA, "
 	if fitting == "" {
 		return remedy + "omit --profile, and give --network only the number and rate of their interfaces"
@@ -182,7 +186,7 @@ func (a *acceptRun) rejectProfile(differences []record.Finding) error {
 			if f.Verdict = record.Unknown; hasGPUs && f.Device.Class == record.NICs {
 				want, remedy = f.ShortWant(), "if the nodes have the ports that were ordered, state these with --network; otherwise "+f.Remedy
 				if !anyRDMA {
-					remedy = noRDMARemedy(name)
+					remedy = noRDMARemedy(a.opts.Profile, name)
 					f.Remedy = remedy
 				}
 			}

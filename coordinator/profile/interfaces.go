@@ -9,6 +9,11 @@ import (
 // tcpFabric is the NICs.Fabric of nodes without RDMA devices. Their network interfaces count as ports.
 const tcpFabric = "tcp"
 
+// CountsInterfaces reports whether the ports of the profile, which may be nil, are network interfaces.
+func (p *Profile) CountsInterfaces() bool {
+	return p != nil && p.NICs != nil && p.NICs.Fabric == tcpFabric
+}
+
 // hasOnlyInterfaces reports whether a node is known to have no RDMA device, not even a hidden one.
 func hasOnlyInterfaces(t record.Topology) bool {
 	isRDMA := func(x record.NIC) bool { return x.RDMA }
@@ -39,7 +44,7 @@ func (p *Profile) InterfaceGbps(nodes []record.Topology, dataInterface map[strin
 		}
 		gbps = max(gbps, *t.NICs[i].Gbps)
 	}
-	if p != nil && p.NICs != nil && p.NICs.Fabric == tcpFabric {
+	if p.CountsInterfaces() {
 		return p.NICs.Gbps
 	}
 	return gbps
