@@ -85,6 +85,9 @@ func memorySize(r *record.Result) int {
 		n += len(s)
 	}
 	n += 8*(len(r.RankP99)+len(r.WrongNodes)) + len(r.Network.Link)
+	for _, slot := range r.NICSlots {
+		n += int(unsafe.Sizeof(slot)) + len(slot.NIC)
+	}
 	for _, block := range r.Blocks {
 		n += int(unsafe.Sizeof(block)) + 8*len(block)
 	}
