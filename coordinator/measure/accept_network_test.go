@@ -452,7 +452,7 @@ func TestNetworkWithoutRDMAIsNotAdvisedAgain(t *testing.T) {
 		o.Profile = o.Profile.WithNetwork(record.Network{Ports: 8, Gbps: 200})
 		got := mustAccept(t, sim, o)
 		i := slices.IndexFunc(got.Set, func(f record.Finding) bool { return f.ID == findingid.Hardware && f.Verdict == record.Fail })
-		if i < 0 || got.Set[i].Remedy != noRDMARemedy(profile.Auto) {
+		if i < 0 || got.Set[i].Remedy != noRDMARemedy(nil, profile.Auto) {
 			t.Error(screenOf(t, got.Report))
 		}
 	})

@@ -105,13 +105,18 @@ func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
 }
 
 func (a *acceptRun) pairLimits(link, memory string) pairs.Limits {
-	dataInterface := map[string]string{}
-	for _, m := range a.members {
-		dataInterface[m.Host] = m.Data.Iface
-	}
 	limits := a.opts.Limits(a.opts.Profile, link, memory)
-	limits.LineGBps = a.opts.Profile.InterfaceGbps(a.input.Topologies, dataInterface) / 8
+	limits.LineGBps = a.opts.Profile.InterfaceGbps(a.input.Topologies, a.dataInterfaces()) / 8
 	return limits
+}
+
+// dataInterfaces returns the network interface that carries each host's data over TCP.
+func (a *acceptRun) dataInterfaces() map[string]string {
+	names := map[string]string{}
+	for _, m := range a.members {
+		names[m.Host] = m.Data.Iface
+	}
+	return names
 }
 
 // pairsInHost tests members in host memory, with a few partners. The limits apply only if

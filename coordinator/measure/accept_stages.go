@@ -66,7 +66,8 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 		a.opts.Profile.Enforce(found)
 		uncabled := a.opts.Profile.Uncabled(a.input.Topologies)
 		found, a.req.Uncabled = uncabled.Excuse(found), uncabled.Has
-		a.input.Findings = slices.Concat(a.input.Findings, found, hardware)
+		slow := a.opts.Profile.SlowInterfaces(a.input.Topologies, a.dataInterfaces())
+		a.input.Findings = slices.Concat(a.input.Findings, found, hardware, slow)
 		accept.WriteFailures(a.Errs, a.input.Findings)
 		return nil, a.skipBusy(members, found)
 	}
@@ -157,7 +158,7 @@ func allDifferAlike(hardware []record.Finding, nodes int) bool {
 // fitting is the result of profile.Fitting.
 func noRDMARemedy(p *profile.Profile, fitting string) string {
 	if p.CountsInterfaces() {
-		return "check the cables and the speed of the links (ethtool), and the driver of any RDMA NIC; " +
+		return profile.InterfaceRemedy + ", and the driver of any RDMA NIC; " +
 			"if the nodes have the ports that were ordered, state these with --network"
 	}
 	const remedy = "no node has an RDMA port: check the driver of the NICs; if they have no RDMA, "
@@ -301,7 +302,7 @@ func whyNoRDMA(hidden launch.HiddenPorts) (id, remedy string) {
 		return findingid.RDMADevice, "load ib_uverbs on the node (modprobe ib_uverbs); if the worker has a container, restart that"
 	}
 	return findingid.NICLoopback, "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP; " +
-		"if it is built without RDMA, leave it out with --exclude, or test all nodes over TCP with NCCL_IB_DISABLE=1"
+		"if it is built without RDMA, accept it separately: add --exclude, and lower --nodes"
 }
 
 func (a *acceptRun) ranksOf(m cluster.Member) int {

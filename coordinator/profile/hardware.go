@@ -93,9 +93,12 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			for _, state := range slices.Sorted(maps.Keys(byState)) {
 				states = append(states, textfmt.Hostlist(byState[state])+" "+state)
 			}
+			remedy := "see in busbw check whether a data port is down, slow or left out by NCCL_IB_HCA; storage ports do not count"
+			if p.CountsInterfaces() {
+				remedy = InterfaceRemedy
+			}
 			add("NICs", record.Fail, cmp.Or(strings.Join(states, "; "), "no RDMA device"), want,
-				"see in busbw check whether a data port is down, slow or left out by NCCL_IB_HCA; storage ports do not count; "+
-					"if another network was ordered, state it with --network")
+				remedy+"; if another network was ordered, state it with --network")
 		default:
 			add("NICs", record.Pass, fmt.Sprintf("%d ports", fast), want, "")
 		}

@@ -1,8 +1,10 @@
 package profile
 
 import (
+	"fmt"
 	"slices"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
@@ -33,19 +35,44 @@ func (n *NICs) dataNICs(t record.Topology) (nics []record.NIC) {
 	return nics
 }
 
-// InterfaceGbps returns the rate that the pairs of nodes without RDMA devices can reach: the one that the profile, which may be
-// nil, states, or else that of the fastest interface. So a link that has trained down sets no standard. It returns 0 for other
-// nodes, and if a rate is unknown. dataInterface names the interface that carries a node's data.
-func (p *Profile) InterfaceGbps(nodes []record.Topology, dataInterface map[string]string) (gbps float64) {
+// dataInterfaces returns the interface that carries each node's data, given its name by node. It returns nil if a node has
+// RDMA devices, or if a rate is unknown.
+func dataInterfaces(nodes []record.Topology, names map[string]string) (all []record.NIC) {
 	for _, t := range nodes {
-		i := slices.IndexFunc(t.NICs, func(x record.NIC) bool { return x.Name == dataInterface[t.Node] })
+		i := slices.IndexFunc(t.NICs, func(x record.NIC) bool { return x.Name == names[t.Node] })
 		if !hasOnlyInterfaces(t) || i < 0 || t.NICs[i].Gbps == nil {
-			return 0
+			return nil
 		}
-		gbps = max(gbps, *t.NICs[i].Gbps)
+		all = append(all, t.NICs[i])
 	}
-	if p.CountsInterfaces() {
-		return p.NICs.Gbps
+	return all
+}
+
+// InterfaceGbps returns the rate that the pairs of nodes without RDMA devices can reach: the one that the profile, which may be
+// nil, states, or else that of the fastest data interface. So a link that has trained down sets no standard. It returns 0 for
+// other nodes.
+func (p *Profile) InterfaceGbps(nodes []record.Topology, names map[string]string) (gbps float64) {
+	for _, x := range dataInterfaces(nodes, names) {
+		if p.CountsInterfaces() {
+			return p.NICs.Gbps
+		}
+		gbps = max(gbps, *x.Gbps)
 	}
 	return gbps
 }
+
+// SlowInterfaces warns of each data interface that is slower than another node's, unless the profile states a rate.
+func (p *Profile) SlowInterfaces(nodes []record.Topology, names map[string]string) (out []record.Finding) {
+	fastest := p.InterfaceGbps(nodes, names)
+	for i, x := range dataInterfaces(nodes, names) {
+		if *x.Gbps < fastest && !p.CountsInterfaces() {
+			out = append(out, record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Node: nodes[i].Node, Subject: "interface " + x.Name,
+				Got: fmt.Sprintf("%g Gb/s", *x.Gbps), Want: fmt.Sprintf("the %g Gb/s of the fastest node", fastest),
+				Remedy: fmt.Sprintf("%s; if it is built that way, add --network 1x%g", InterfaceRemedy, *x.Gbps)})
+		}
+	}
+	return out
+}
+
+// InterfaceRemedy is the remedy for a network interface that is too slow.
+const InterfaceRemedy = "check the cable, and the speed of both ends of the link (ethtool)"

@@ -55,6 +55,14 @@ func TestInterfaceThatTrainedDownSetsNoStandard(t *testing.T) {
 	if got := none.InterfaceGbps(nodes, data); got != 10 {
 		t.Errorf("%g Gb/s, expected 10", got)
 	}
+	slow := none.SlowInterfaces(nodes, data)
+	if len(slow) != 2 || slow[0].Node != "a" || slow[1].Node != "c" || slow[0].Verdict != record.Warn {
+		t.Errorf("expected warnings about a and c: %+v", slow)
+	}
+	stated := NewAuto().WithNetwork(record.Network{Ports: 1, Gbps: 1}).For(FoundInTopologies(nodes))
+	if slow = stated.SlowInterfaces(nodes, data); slow != nil {
+		t.Errorf("warnings after their advice was followed: %+v", slow)
+	}
 	if got := none.InterfaceGbps(append(slices.Clone(nodes), withInterface("d", 10)), data); got != 0 {
 		t.Errorf("%g Gb/s, although the data interface of d is unknown", got)
 	}
