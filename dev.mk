@@ -238,12 +238,16 @@ test-nodes-rest: ## the other tests of whole machines, on every platform (root)
 	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|^Test(Rate)?Faults$$'
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
-.PHONY: test-defaults test-defaults-accept
+.PHONY: test-defaults test-defaults-accept test-defaults-small
 test-defaults: ## run and accept without tuning flags on two fake HGX H100 nodes (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 3h -v -run TestDefaults -defaults
 
 test-defaults-accept: ## accept without tuning flags on two fake HGX H100 nodes (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 55m -v -run TestDefaults/accept -defaults
+
+# About an hour, mostly for the sweeps.
+test-defaults-small: ## the first commands and their next steps, without tuning flags, on each small machine (root)
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 3h -v -run TestSmallMachinesWorkByDefault -defaults -all-platforms
 
 # Each takes a few seconds.
 .PHONY: test-sequences
