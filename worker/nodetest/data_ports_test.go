@@ -30,7 +30,8 @@ func TestFourOfEightCabled(t *testing.T) {
 	if err := os.WriteFile(dir+"/own.yaml", []byte(profile), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	flags := strings.Fields("--nodes 2 --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms --memory host")
+	// A fake port makes up for the pauses between rounds. With rounds of 2 ms, that lifts each of these few ports by another amount.
+	flags := strings.Fields("--nodes 2 --profile ./own.yaml --time 30ms --bytes 64K --watch 10ms --memory host")
 	a := runAccept(t, dir, append(flags, join...))
 	named, tested := 0, map[string]bool{}
 	for _, f := range a.findings {
