@@ -2,9 +2,11 @@ package capture
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
@@ -403,6 +405,22 @@ func TestSlowdownWithoutUtilization(t *testing.T) {
 		text := "GPU 00000000:18:00.0\n  Clocks Event Reasons\n    Idle : " + idle + "\n    HW Slowdown : Active\n"
 		if got := record.Worst(Judge(text, 0)); got != want {
 			t.Errorf("Idle is %s: got %s, want %s", idle, got, want)
+		}
+	}
+}
+
+// A job that ran over libibverbs had enough locked memory, whatever NCCL calls that network.
+func TestResultsOverVerbsRefuteLockedMemory(t *testing.T) {
+	const table = "# size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n" +
+		"1048576 262144 float sum -1 100.0 10.49 10.49 0 100.0 10.49 10.49 0\n# Avg bus bandwidth : 10.4858\n"
+	for network, want := range map[string]record.Verdict{
+		"IB": record.NA, "IBext_v8": record.NA, "NCCL RDMA Plugin v9": record.NA, "Socket": record.Fail,
+	} {
+		found := Judge("max locked memory (kbytes, -l) 64\n"+
+			"n1:7:8 [0] NCCL INFO Channel 00/0 : 0[0] -> 1[0] [send] via NET/"+network+"/0\n"+table, 0)
+		at := slices.IndexFunc(found, func(f record.Finding) bool { return f.ID == findingid.Memlock })
+		if at < 0 || found[at].Verdict != want {
+			t.Errorf("%s: expected %s for locked memory in %+v", network, want, found)
 		}
 	}
 }

@@ -2,11 +2,13 @@ package logs
 
 import (
 	"slices"
+	"strings"
 	"sync"
 
 	"busbw/reports/findingid"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/worker/capture/section"
 )
 
@@ -111,6 +113,11 @@ func (j *Job) CheckAddresses(s section.Section) []record.Finding {
 
 // CheckMemlock checks the locked-memory limit, and errors that it may have caused. A job that ran over RDMA had enough.
 func (j *Job) CheckMemlock(s section.Section) []record.Finding {
-	usedRDMA := s.Mentions("via NET/IB") && !s.Mentions("Using network Socket")
+	usedRDMA := slices.ContainsFunc(s.Lines, isVerbsChannel) && !s.Mentions("Using network Socket")
 	return j.checkWithOutcome(s, checkMemlock, func(id string) bool { return usedRDMA && id == findingid.Memlock })
+}
+
+func isVerbsChannel(line string) bool {
+	_, channel, ok := strings.Cut(line, " via ")
+	return ok && ncclpath.ParseChannel(channel).Network.IsVerbs()
 }
