@@ -106,6 +106,10 @@ func TestWhenRepeatedDevicesAreOtherNodes(t *testing.T) {
 		{"==> box <==\n{Devices}@0{Ports}@0", "box", false},
 		{"{n1}@1{the other one}@2", "-,n1", true},
 		{"{ibstat (n1)}@0{ibstat (n2)}@0", "-", true},
+		{"{ibstat -v}@0{ibstat -vv}@0", "-", false},
+		{"{n1}{ibstat}@0{ibstat --verbose}@0", "n1", false},
+		{"{Checking n1}{ibstat -v}@0{ibstat -vv}@0{Checking n2}{ibstat -v}@0{ibstat -vv}@0", "n1,n2", false},
+		{"{ibstat -v on castor}@0{ibstat -v on pollux}@0", "castor,pollux", false},
 	} {
 		text := expand.Replace(c.text)
 		doubted, nodes := nodesWith(text, findingid.RequiredTest), nodesOf(text)

@@ -15,6 +15,7 @@ import (
 var (
 	paddedNumber = lazyregexp.New(`[A-Za-z]0\d+$`)
 	timeOfDay    = lazyregexp.New(`\d:\d\d:\d\d`)
+	option       = lazyregexp.New(`^--?[A-Za-z][A-Za-z-]*$`)
 )
 
 // A chapter is a heading or banner, and the lines up to the next one. The first chapter of a text has no heading.
@@ -49,6 +50,11 @@ func (c chapter) mentionsHost() bool { return slices.ContainsFunc(c.words, isHos
 func isHostWord(word string) bool { return parseHostName(bareWord(word)) != "" }
 
 func (c chapter) hostWords() []string { return sliceutil.Filter(c.words, isHostWord) }
+
+// options returns those of a command in the heading. With others it is another command, as "topo -mp" after "topo -m".
+func (c chapter) options() string {
+	return strings.Join(sliceutil.Filter(c.words, option.MatchString), " ")
+}
 
 // isComponent reports whether the heading is a part of a node, such as "GPU 0". Only hosts are numbered like "GPU01".
 func (c chapter) isComponent() bool {
@@ -164,15 +170,16 @@ func (t contents) separates(nodes []string, repeats []repeat) bool {
 
 // findRepeats returns the repeats that show another node, among the chapters that have the same entry in nodes.
 func (t contents) findRepeats(nodes []string) (all []repeat) {
-	type key struct{ node, moment, device string }
+	type key struct{ node, moment, options, device string }
 	type sighting struct {
 		chapter int
 		id      string
 	}
 	last, index := map[key]sighting{}, map[repeat]int{}
 	for i, c := range t.chapters {
+		options := c.options()
 		for _, d := range c.devices {
-			k := key{nodes[i], c.moment, d.name}
+			k := key{nodes[i], c.moment, options, d.name}
 			before, isSeen := last[k]
 			last[k] = sighting{i, d.id}
 			if !isSeen || before.chapter == i {
