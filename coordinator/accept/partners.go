@@ -96,7 +96,7 @@ const AloneText = "one node alone shows nothing about its cables, the switches o
 func (in *Input) partnersClause(r *Report) (clause string) {
 	if len(in.Nodes) == 1 {
 		if len(in.OtherWorkers) > 0 {
-			clause = "; to test those, name it with --only instead of --nodelist"
+			clause = "; to test those, name it with --only instead of --nodelist or --exclude"
 		}
 		return "; " + AloneText + clause
 	}

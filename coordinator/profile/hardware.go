@@ -70,10 +70,11 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 		}
 	}
 	if n := p.NICs; n != nil && n.Count > 0 {
-		want := expectation{strings.TrimSpace(fmt.Sprintf("%d active ports of %g Gb/s %s", n.Count, n.Gbps, n.Link)), n.Source}
+		ports := fmt.Sprintf("%s of %g Gb/s %s", textfmt.Count(n.Count, "active port"), n.Gbps, n.Link)
+		want := expectation{strings.TrimSpace(ports), n.Source}
 		device = record.Device{Class: record.NICs}
 		byState := map[string][]string{}
-		for _, x := range n.dataNICs(t) {
+		for _, x := range n.candidates(t) {
 			text := "down"
 			if x.Works() {
 				text = fmt.Sprintf("%g Gb/s", *x.Gbps)
@@ -100,7 +101,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			add("NICs", record.Fail, cmp.Or(strings.Join(states, "; "), "no RDMA device"), want,
 				remedy+"; if another network was ordered, state it with --network")
 		default:
-			add("NICs", record.Pass, fmt.Sprintf("%d ports", fast), want, "")
+			add("NICs", record.Pass, textfmt.Count(fast, "port"), want, "")
 		}
 	}
 	return out, fits
@@ -118,7 +119,7 @@ func (p *Profile) CheckHardware(t record.Topology) []record.Finding {
 // workingPorts returns how many of the profile's ports a node has.
 func (n *NICs) workingPorts(t record.Topology) int {
 	ports := 1e-6 // shares may not add up exactly
-	for _, x := range n.dataNICs(t) {
+	for _, x := range n.candidates(t) {
 		if x.Works() {
 			ports += n.portsIn(x)
 		}

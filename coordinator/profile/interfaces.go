@@ -22,8 +22,8 @@ func hasOnlyInterfaces(t record.Topology) bool {
 	return t.NoNICs == "" && !slices.ContainsFunc(t.NICs, isRDMA) && record.CountHidden(t.Hidden, record.NICs) == 0
 }
 
-// dataNICs returns the NICs of a node that may count as the profile's ports.
-func (n *NICs) dataNICs(t record.Topology) (nics []record.NIC) {
+// candidates returns the NICs of a node that may count as the profile's ports.
+func (n *NICs) candidates(t record.Topology) (nics []record.NIC) {
 	for _, x := range t.NICs {
 		if n.Fabric == tcpFabric && !x.RDMA {
 			x.Role = record.RoleData

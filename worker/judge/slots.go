@@ -40,7 +40,8 @@ func rawGbps(s record.Slot) float64 { return hardware.PCIeGbps(s.GTs, s.Lanes) }
 // nameSlotLimit makes the finding about a card's link a warning by design, if the link is sound and the slot limits the card.
 func nameSlotLimit(f *record.Finding, d PCI, slot record.Slot) {
 	isSlow := d.Speed < slot.GTs && f.Verdict != record.Unknown // an idle card's speed is unknown
-	if f.Slot == nil || f.Verdict == record.Fail || isSlow || d.Width < slot.Lanes || rawGbps(slot) <= 0 {
+	isSound := f.Verdict != record.Fail && !isSlow && d.Width >= slot.Lanes
+	if f.Slot == nil || !isSound || rawGbps(slot) <= 0 {
 		return
 	}
 	usable, own := rawGbps(slot)*hardware.PCIeEfficiency, hardware.PCIeGbps(d.MaxSpeed, d.MaxWidth)
