@@ -71,7 +71,7 @@ func ExcuseMixedCards(found []record.Finding, nodes []NodeFacts) []record.Findin
 	types, total, mostAlike := map[string]nodeType{}, map[nodeType]int{}, map[string]int{}
 	for _, n := range nodes {
 		t := n.nodeType()
-		if t.nics != "" && t.nics != record.NotCompared || !hardware.GPUOf(t.gpus).MayBeCard() {
+		if hasRDMA := t.nics != "" && t.nics != record.NotCompared; !hardware.GPUOf(t.gpus).MayDifferByDesign(hasRDMA) {
 			return found
 		}
 		types[n.Node] = t

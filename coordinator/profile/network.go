@@ -104,7 +104,9 @@ func FoundInTopologies(nodes []record.Topology) Found {
 		}
 	}
 	found.gpus = typical(byModel[found.gpus.model], func(g gpuSet) float64 { return float64(1000*g.count + g.up) })
-	found.gpus.count = cmp.Or(FewestCards(nodes), found.gpus.count)
+	if smallest := smallestCardSet(nodes); smallest.count > 0 && smallest.count < found.gpus.count {
+		found.gpus.count, found.gpus.up = smallest.count, min(smallest.up, found.gpus.up)
+	}
 	found.Network = typicalNetwork(networks)
 	found.Slots = found.unequalSlots(nodes)
 	found.admitMixedCards(nodes)

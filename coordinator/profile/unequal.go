@@ -9,19 +9,22 @@ import (
 	"busbw/reports/sliceutil"
 )
 
-// FewestCards returns the smallest number of GPUs of nodes that have neither NVLink nor RDMA ports, and 0 for other nodes.
-// Such machines are built one by one, so their numbers of GPUs may differ by design.
-func FewestCards(nodes []record.Topology) (fewest int) {
+// FewestCards returns the smallest number of GPUs of nodes whose GPUs may differ by design, and 0 for other nodes.
+func FewestCards(nodes []record.Topology) int { return smallestCardSet(nodes).count }
+
+// smallestCardSet returns the GPUs of the node that FewestCards counts.
+func smallestCardSet(nodes []record.Topology) (smallest gpuSet) {
 	for i := range nodes {
 		g := gpuSetOf(&nodes[i])
-		if g.up > 0 || networkOf(&nodes[i], nil).Ports > 0 {
-			return 0
+		model, hasRDMA := hardware.GPUOf(g.model), len(dataNICs(&nodes[i], nil)) > 0
+		if mayBeBoard := g.up > 0 && !model.IsCard(); mayBeBoard || !model.MayDifferByDesign(hasRDMA) {
+			return gpuSet{}
 		}
-		if g.count > 0 && (fewest == 0 || g.count < fewest) {
-			fewest = g.count
+		if g.count > 0 && (smallest.count == 0 || g.count < smallest.count) {
+			smallest = g
 		}
 	}
-	return fewest
+	return smallest
 }
 
 // admitMixedCards makes the hardware that was found fit machines whose GPUs are cards of several models. If no model is that of

@@ -21,6 +21,21 @@ func TestAutoOnUnequalNodes(t *testing.T) {
 	}
 }
 
+// The profile admits the same differences as busbw check: those of cards, whether or not bridges join them.
+func TestOnlyCardsMayDifferInNumber(t *testing.T) {
+	bridge := []record.NVLink{{Up: new(true), RemoteKind: record.ToGPU}}
+	for model, want := range map[string]record.Verdict{"NVIDIA A40": record.Pass, "NVIDIA A100-SXM4-80GB": record.Fail} {
+		for _, links := range [][]record.NVLink{nil, bridge} {
+			two := record.Topology{GPUs: slices.Repeat([]record.GPU{{Name: model, NVLinks: links}}, 2)}
+			one := record.Topology{GPUs: []record.GPU{{Name: model}}}
+			p := NewAuto().For(FoundInTopologies([]record.Topology{two, one, two}))
+			if got := record.Worst(p.CheckHardware(one)); got != want {
+				t.Errorf("one %s beside two with %d NVLinks: %s, expected %s", model, len(links), got, want)
+			}
+		}
+	}
+}
+
 func TestAutoOnMixedCards(t *testing.T) {
 	const a40, geforce, board = "NVIDIA A40", "NVIDIA GeForce RTX 4080", "NVIDIA A100-SXM4-80GB"
 	node := func(gbps float64, models ...string) (n record.Topology) {
