@@ -375,12 +375,13 @@ func (r *runner) allocateGPU(c *activeCase, b launch.CaseBody) (refused string, 
 	return "", r.registerGPUs()
 }
 
-// fitIdleGPUs reports whether the planned buffers of ranks fit their GPUs, without rotation and without other programs.
-func fitIdleGPUs(ranks []*rank) bool {
+// fitIdleGPUs reports whether the buffers of ranks for a refused case fit their GPUs, without rotation and without other programs.
+func fitIdleGPUs(ranks []*rank, c *activeCase) bool {
 	need := map[int]int64{} // by GPU
 	for _, k := range ranks {
 		d := k.gpuCtx.Device
-		need[d.Ordinal] += k.slots.bytes() / int64(max(1, k.slots.count))
+		k.slots.plan(k, c, false, 1) // allocateGPU stops at the first rank that it refuses
+		need[d.Ordinal] += k.slots.bytes()
 		if need[d.Ordinal] > launch.RoomForBuffers(d.Memory) {
 			return false
 		}

@@ -64,6 +64,25 @@ func TestRanksShareTheMemoryOfAGPU(t *testing.T) {
 	expectValues(t, "true true <nil>", why != "", r.active == nil, err)
 }
 
+// A size that is too large for two ranks together is not blamed on another program.
+func TestOccupiedCountsAllRanksOfAGPU(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_DEVICES=1", "FAKECUDA_MEM=8") {
+		return
+	}
+	r := secondNode(t, 2, true)
+	expectRefusal := func(bytes int64, occupied bool) {
+		t.Helper()
+		b := groupsBody(r, []int{2, 3})
+		b.Count = bytes / 4
+		if reply := replyTo[launch.CaseReply](t, r, launch.KindCase, b); reply.Refused == "" || reply.Occupied != occupied {
+			t.Errorf("%d bytes: refused %q, occupied: %t", bytes, reply.Refused, reply.Occupied)
+		}
+	}
+	expectRefusal(2<<20, false)
+	leaveFreeOnGPU(t, r.ranks[0].gpuCtx.Device, 1<<20)
+	expectRefusal(1<<20, true)
+}
+
 func TestRegionMovesToTheGPU(t *testing.T) {
 	if !onFakeGPUs(t) {
 		return

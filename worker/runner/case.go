@@ -106,7 +106,7 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 		if reply.Refused, err = r.allocate(c, b); err != nil {
 			return nil, err
 		}
-		reply.Occupied = reply.Refused != "" && r.gpus.islands != nil && fitIdleGPUs(active)
+		reply.Occupied = reply.Refused != "" && r.gpus.islands != nil && fitIdleGPUs(active, c)
 	}
 	reply.Registered = b.Register
 	if b.Register != "" && reply.Refused == "" {
