@@ -47,10 +47,14 @@ func (a *agent) isReservedAgainst(coordinator string) bool {
 
 // makeRoom waits for a job that is stopping. With preempt, it ends another owner's job that yields. The caller holds a.mu.
 func (a *agent) makeRoom(owner cluster.Fingerprint, name, command string, preempt bool) {
-	if a.job != nil && a.job.stopping() {
+	if a.job == nil {
+		return
+	}
+	if a.job.stopping() {
 		a.job.wait(2 * killDelay) // SIGKILL follows after killDelay
 	}
-	if a.job != nil && a.job.yields && preempt && a.job.owner != owner && !a.closing {
+	mustYield := preempt && a.job.yields && a.job.owner != owner
+	if mustYield && !a.closing {
 		a.job.stop(stopReason{stopPreempted, "preempted by busbw " + command + " of " + name})
 	}
 }
