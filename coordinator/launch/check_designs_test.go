@@ -30,6 +30,33 @@ func TestCompareDesigns(t *testing.T) {
 	}
 }
 
+// A node counts with the worst of its findings about a part, so identical nodes never fail each other.
+func TestDesignThatLimitsSomeDevices(t *testing.T) {
+	var found []record.Finding
+	nodes := []NodeFacts{{Node: "a"}, {Node: "b"}}
+	for _, n := range nodes {
+		sound := record.Finding{ID: findingid.GPUDirect, Node: n.Node, Verdict: record.Pass}
+		limited := record.Finding{ID: findingid.GPUDirect, Node: n.Node, Verdict: record.Warn, State: record.ByDesign}
+		found = append(found, sound, limited, sound)
+	}
+	if CompareDesigns(found, nodes); record.Worst(found) != record.Warn {
+		t.Errorf("%s, expected a warning", record.Worst(found))
+	}
+}
+
+func TestSlotsOfOneTypeAreCompared(t *testing.T) {
+	for otherLanes, want := range map[int]record.Verdict{2: record.Warn, 4: record.Warn, 8: record.Fail} {
+		slot := func(node string, lanes int) record.Finding {
+			return record.Finding{ID: findingid.PCIeLink, Node: node, Verdict: record.Warn, State: record.ByDesign,
+				Slot: &record.Slot{GTs: 16, Lanes: lanes, PCI: "0000:41:00.0"}}
+		}
+		found := []record.Finding{slot("a", 4), slot("b", otherLanes)}
+		if CompareDesigns(found, []NodeFacts{{Node: "a"}, {Node: "b"}}); found[0].Verdict != want {
+			t.Errorf("x4 beside x%d: %s, expected %s", otherLanes, found[0].Verdict, want)
+		}
+	}
+}
+
 func TestExcuseMixedCards(t *testing.T) {
 	const card, board = "NVIDIA GeForce RTX 4090", "NVIDIA A100-SXM4-80GB"
 	for _, c := range []struct {

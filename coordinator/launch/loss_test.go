@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 	"os"
@@ -82,6 +83,21 @@ func TestPacketLoss(t *testing.T) {
 	}
 }
 
+// Loss that begins after the first report is found, and outlasts the connections that counted it.
+func TestLargestReportOfAFlowCounts(t *testing.T) {
+	fresh := func(_, _ int, r *Retransmits) { r.Bytes, r.Segments = 1e5, 100 }
+	j := jobWithTraffic(4, fresh)
+	if got := j.Losses(); got != nil {
+		t.Errorf("at first: %+v", got)
+	}
+	for i, edit := range []func(int, int, *Retransmits){losing(500, 0, 2), fresh} {
+		j.retransmits = jobWithTraffic(4, edit).retransmits
+		if got := j.Losses(); !reflect.DeepEqual(got, []Loss{{Nodes: []int{2}, Peers: 3, Share: 0.05}}) {
+			t.Errorf("after report %d: %+v", i+2, got)
+		}
+	}
+}
+
 func TestIncastIsNoPacketLoss(t *testing.T) {
 	ring := func(from, to int, r *Retransmits) {
 		if losing(500, 0, 2)(from, to, r); to != (from+1)%4 {
@@ -143,6 +159,9 @@ func TestHangHasTwoSuspects(t *testing.T) {
 	at := awaitTimeout(j)
 	if got := Suspicions(j.Err()); at != time.Minute || !reflect.DeepEqual(got, []Suspicion{{BrokenLink, []int{1, 3}}}) {
 		t.Errorf("after %s: %+v", at, got)
+	}
+	if f, ok := errors.AsType[*Failure](j.Err()); !ok || f.Suspect != -1 {
+		t.Errorf("one end of the only stalled link is the suspect: %v", j.Err())
 	}
 	if text := j.Err().Error(); !strings.Contains(text, "host3") || !strings.Contains(text, "MTU") {
 		t.Error(text)
