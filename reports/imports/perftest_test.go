@@ -114,13 +114,16 @@ func TestPerftestValidation(t *testing.T) {
 		perfHead + failed + perfRow:          3,
 		failed + perfHead + perfRow:          3,
 		perfHead + failed:                    3,
+
+		perfHead + perfRow + strings.Replace(failed, "3", "1", 1): 1,
+		perfHead + perfRow + "VALIDATION: FAILED\n":               1,
 	} {
 		if text, all := importText(t, log); text.Bad() != (wrong > 0) || all[0].Wrong == nil || *all[0].Wrong != wrong {
 			t.Errorf("want %d errors, got %+v for\n%s", wrong, all[0], log)
 		}
 	}
 	client := strings.Replace(perfHead, "Test\n", "Test\n"+perfEnds, 1) + perfRow
-	server := strings.NewReplacer("local", "remote", "remote", "local").Replace(client) + failed
+	server := strings.NewReplacer("local", "remote", "remote", "local").Replace(client) + strings.Replace(failed, "3", "1", 1)
 	if text, _ := importText(t, client+server); len(text.Runs) != 1 || !text.Runs[0].Failed {
 		t.Errorf("the server's wrong data is lost: %+v", text.Runs)
 	}

@@ -97,6 +97,19 @@ func TestSurroundings(t *testing.T) {
 	}
 }
 
+// A job also has small communicators, which stay inside one NVLink domain even if a tray is detached.
+func TestDomainsAreThoseOfTheLargestCommunicator(t *testing.T) {
+	const (
+		large = "comm 0x1 rank 0 nRanks 144 nNodes 3 localRanks 72 localRank 0 MNNVL 1"
+		small = "comm 0x2 rank 0 nRanks 4 nNodes 1 localRanks 4 localRank 0 MNNVL 0"
+	)
+	for _, lines := range [][]string{{large, small}, {small, large}} {
+		if got := parsed(lines...).Surroundings(); got[record.NCCLNodes] != "3" || got[record.NCCLMNNVL] != "1" {
+			t.Errorf("%q: %v, expected 3 nodes and MNNVL 1", lines, got)
+		}
+	}
+}
+
 func FuzzSurroundings(f *testing.F) {
 	f.Add("Setting affinity for GPU 0 to 01,00000001", "Affinity for GPU 1 is 0-3,9.")
 	f.Add("TUNER/Plugin: Using x (v5)", "WARN NET/OFI failed. Error: 5 (No route)")

@@ -77,6 +77,7 @@ func TestWhenRepeatedDevicesAreOtherNodes(t *testing.T) {
 	}{
 		{"{Node 1}@0{Node 2}@0", "Node 1,Node 2", false},
 		{"{Castor}@1{Pollux}@2", "Castor,Pollux", false},
+		{"{castor}@1GPU 0: H100 (UUID: GPU-a)\n{pollux}@1GPU 0: H100 (UUID: GPU-b)\n", "castor,pollux", false},
 		{"{castor}@0{n1}@0{pollux}@0", "castor,n1,pollux", false},
 		{"{n1 before}@0{n1 after}@0{n2 before}@0{n2 after}@0", "n1,n2", false},
 		{"{tools-9bq4z}@0{tools-wzrtk}" + lostGPU, "tools-9bq4z,tools-wzrtk", false},
