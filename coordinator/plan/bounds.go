@@ -76,7 +76,7 @@ func (q *Request) checkLike(engine string) (warning string, err error) {
 	tooFast := func(c *Cluster, why string) string {
 		return fmt.Sprintf("the measurements are too fast for %s with %s ports (%s)", c.title(), cmp.Or(c.network(), "any"), why)
 	}
-	if q.WhatIf != nil && !q.Cluster.statesRates() {
+	if q.WhatIf != nil && !q.knowsMeasuredRates() {
 		if why := e.beyond(q.WhatIf.lineRates()); why != "" {
 			return "", fmt.Errorf("%w: %s; %s", ErrRequest, tooFast(q.WhatIf, why), q.describeAdvice(e, q.WhatIf, true))
 		}

@@ -86,12 +86,17 @@ func (f *ncclFit) measuredTwoDomains() bool {
 	return slices.ContainsFunc(f.peaks(), func(p ncclPoint) bool { return p.op == collectives.AllReduce && f.domainsOf(&p) == 2 })
 }
 
-// knowsInnerLink reports whether the description or the GPU's name gives the rate between GPUs. That of PCIe depends on the
-// host, and a few GPUs of a board without a switch have only some of its links.
+// knowsInnerLink reports whether the description or the GPU's name gives the rate between GPUs.
 func (f *ncclFit) knowsInnerLink() bool {
-	s := &f.system
+	isDescribed := !f.guessed[innerLink] && f.system.GPU != ncclmodel.PCIe
+	return isDescribed || nameGivesInnerRate(f.machine.GPU, &f.system)
+}
+
+// nameGivesInnerRate reports whether the GPUs of s have the usual rate of their product. That of PCIe depends on the host, and
+// a few GPUs of a board without a switch have only some of its links.
+func nameGivesInnerRate(gpu string, s *ncclmodel.System) bool {
 	wholeBoard := s.Domain >= 8 || s.Domain >= 4 && s.GPU != ncclmodel.AMD
-	return s.GPU != ncclmodel.PCIe && (!f.guessed[innerLink] || isKnownGPU(f.machine.GPU) && wholeBoard)
+	return s.GPU != ncclmodel.PCIe && isKnownGPU(gpu) && wholeBoard
 }
 
 // minEfficiency is the share of a guessed line rate below which a slower link is the likelier explanation.

@@ -221,3 +221,31 @@ func TestStatedPortsThatExplainNothing(t *testing.T) {
 		}
 	}
 }
+
+// With only its ports stated, the measured design has a share of its rate between GPUs only if their name gives that rate.
+func TestWhatIfTakesNoShareOfAGuessedRate(t *testing.T) {
+	lab := newHiddenCluster(t, "RTX 4090", 2, 8, record.Network{Ports: 1, Gbps: 25})
+	hgx := newHiddenCluster(t, "H200", 8, 450, record.Network{Ports: 8, Gbps: 100})
+	for _, c := range []struct {
+		hiddenCluster
+		described, warns bool
+	}{
+		{hiddenCluster: lab, described: true, warns: true},
+		{hiddenCluster: lab},
+		{hiddenCluster: hgx, described: true},
+	} {
+		logs := c.logs(collectives.AllReduce, 1, 2)
+		q := allReduceOn(c.withPorts(t, logs), 4)
+		q.Like, q.Sizes, q.WhatIf = logs, []int64{4 << 30}, mustRead(t, statedH100)
+		if !c.described {
+			q.WhatIf, _ = q.Cluster.WithNetwork(record.Network{Ports: 1, Gbps: 100})
+		}
+		r, err := q.Run(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if carriesOver := r.Designs[1].like.original != nil; carriesOver == c.warns || (r.Warnings != nil) != c.warns {
+			t.Errorf("%s, described %t: %q; warnings %q", c.gpu, c.described, r.Designs[1].basis, r.Warnings)
+		}
+	}
+}

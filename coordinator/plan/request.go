@@ -149,7 +149,7 @@ func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Desi
 	switch {
 	case len(results) == 0:
 		d.machine = c.Described()
-	case engine == record.NCCLEngine && whatIf && q.Cluster.statesRates() && c.statesRates():
+	case engine == record.NCCLEngine && whatIf && q.knowsMeasuredRates() && c.statesRates():
 		d.like = earlier[0].like.appliedTo(*c, q.Cluster)
 		d.machine = d.like.machine
 	case engine == record.NCCLEngine:
@@ -174,6 +174,20 @@ func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Desi
 // statesRates reports whether the rates of c can be compared with those of another design.
 func (c *Cluster) statesRates() bool {
 	return c != nil && (c.NVLink.GBps.isSet() || c.fromResults) && c.NIC.GBps.isSet()
+}
+
+// knowsMeasuredRates reports whether the measurements reach a known share of each rate that q.WhatIf states. The ports alone do not
+// give that of the link between GPUs.
+func (q *Request) knowsMeasuredRates() bool {
+	c := q.Cluster
+	if !c.statesRates() {
+		return false
+	}
+	if c.isDescribed() || !q.WhatIf.isDescribed() {
+		return true
+	}
+	s := c.NCCLSystem()
+	return s.Domain == 1 || nameGivesInnerRate(c.GPU, &s)
 }
 
 // isDescribed reports whether the nodes are those of a description or a profile. c may be nil.
