@@ -74,7 +74,11 @@ func (q *Request) checkLike(engine string) (warning string, err error) {
 		return isNCCLCollective(r) || engine == record.NativeEngine && !r.LinkTest()
 	})
 	tooFast := func(c *Cluster, why string) string {
-		return fmt.Sprintf("the measurements are too fast for %s with %s ports (%s)", c.title(), cmp.Or(c.network(), "any"), why)
+		name := "the measured nodes"
+		if c.isDescribed() {
+			name = c.title()
+		}
+		return fmt.Sprintf("the measurements are too fast for %s with %s ports (%s)", name, cmp.Or(c.network(), "any"), why)
 	}
 	if q.WhatIf != nil && !q.knowsMeasuredRates() {
 		if why := e.beyond(q.WhatIf.lineRates()); why != "" {

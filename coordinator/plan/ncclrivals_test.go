@@ -1,10 +1,12 @@
 package plan
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"busbw/collectives"
@@ -247,5 +249,25 @@ func TestWhatIfTakesNoShareOfAGuessedRate(t *testing.T) {
 		if carriesOver := r.Designs[1].like.original != nil; carriesOver == c.warns || (r.Warnings != nil) != c.warns {
 			t.Errorf("%s, described %t: %q; warnings %q", c.gpu, c.described, r.Designs[1].basis, r.Warnings)
 		}
+	}
+}
+
+func TestPortsThatTheResultsExceed(t *testing.T) {
+	h := newHiddenCluster(t, "RTX 4090", 2, 8, record.Network{Ports: 1, Gbps: 25})
+	logs := h.logs(collectives.AllReduce, 2)
+	h.ports.Gbps = 10
+	q := allReduceOn(h.withPorts(t, logs), 4)
+	q.Like = logs
+	if _, err := q.Run(t.Context()); !errors.Is(err, ErrRequest) || !strings.Contains(err.Error(), "for the measured nodes with 1x10 ports") {
+		t.Error(err)
+	}
+}
+
+// One run that has reached its rate shows the network, although another ends early.
+func TestShortRunLeavesNoShownRateOpen(t *testing.T) {
+	h := newHiddenCluster(t, "H200", 8, 450, record.Network{Ports: 8, Gbps: 100})
+	logs := slices.DeleteFunc(h.logs(collectives.AllReduce, 4, 8), func(r record.Result) bool { return r.Nodes == 8 && r.Bytes > 1<<20 })
+	if f := mustFitNCCL(t, logs, nil); f.labelOf(networkLink) != fittedLabel {
+		t.Errorf("%q", f.constantFacts())
 	}
 }
