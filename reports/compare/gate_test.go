@@ -170,3 +170,32 @@ func TestSmallClearLossHidesNoLargeOne(t *testing.T) {
 		t.Errorf("regressions %q, undecided %q", g.Regressions, g.Undecided)
 	}
 }
+
+// A time limit explains one log that stops within its table, but not two.
+func TestTwoStoppedLaunchesAreNoPass(t *testing.T) {
+	for stopped, undecided := range map[int]bool{0: false, 1: false, 2: true} {
+		variant := slices.DeleteFunc(loggedTest("all_reduce", record.Stated{}, 1, 2), func(r record.Result) bool {
+			return r.Launch < stopped && r.Bytes > 1<<20
+		})
+		for i := range variant {
+			variant[i].Stated = &record.Stated{Cut: variant[i].Launch < stopped}
+		}
+		sides := []Side{{Label: "a", Results: loggedTest("all_reduce", record.Stated{}, 1, 2)}, {Label: "b", Results: variant}}
+		g := ApplyGate(mustCompare(t, sides, CompareOptions{Margin: 0.02}), 0.05)
+		if g.Conclusion.Failed() || (g.Undecided != "") != undecided {
+			t.Errorf("%d launches stop: regressions %q, undecided %q", stopped, g.Regressions, g.Undecided)
+		}
+	}
+}
+
+// Small messages take longer on more ranks. At the same bus bandwidth, that is neither a regression nor noise.
+func TestMoreRanksMayTakeLonger(t *testing.T) {
+	few, many := launchesAt("a", 1<<10, steadily(8, 1)...), launchesAt("b", 1<<10, steadily(8, 1/1.07)...)
+	for i := range many {
+		many[i].Ranks, many[i].Nodes = 2*few[i].Ranks, 2*few[i].Nodes // the bus factor grows by 7 %
+	}
+	g := ApplyGate(mustCompare(t, []Side{{Label: "a", Results: few}, {Label: "b", Results: many}}, CompareOptions{Margin: 0.02}), 0.05)
+	if g.Conclusion.Failed() || g.Undecided != "" {
+		t.Errorf("regressions %q, undecided %q", g.Regressions, g.Undecided)
+	}
+}

@@ -107,3 +107,22 @@ func TestKnownRanges(t *testing.T) {
 		}
 	}
 }
+
+func TestEvidenceOfTwoTimes(t *testing.T) {
+	timed := func(seconds float64, launches int) Time {
+		return Time{Median: seconds, Interval: &[2]float64{seconds - 1, seconds + 1}, Launches: launches}
+	}
+	for name, c := range map[string]struct {
+		a, b Time
+		want Evidence
+	}{
+		"within the margin":      {a: timed(100, 6), b: timed(104, 6), want: Noise},
+		"beyond it":              {a: timed(100, 6), b: timed(105, 6), want: Significant},
+		"one has a launch fewer": {a: timed(100, 6), b: timed(105, 5), want: Untested},
+		"one has no interval":    {a: timed(100, 6), b: Time{Median: 100, Launches: 1}, want: Untested},
+	} {
+		if got, swapped := PointOf(8, c.a, c.b, 0.02).Evidence, PointOf(8, c.b, c.a, 0.02).Evidence; got != c.want || swapped != c.want {
+			t.Errorf("%s: evidence %d, and swapped %d, expected %d", name, got, swapped, c.want)
+		}
+	}
+}
