@@ -258,7 +258,8 @@ func TestPortsThatTheResultsExceed(t *testing.T) {
 	h.ports.Gbps = 10
 	q := allReduceOn(h.withPorts(t, logs), 4)
 	q.Like = logs
-	if _, err := q.Run(t.Context()); !errors.Is(err, ErrRequest) || !strings.Contains(err.Error(), "for the measured nodes with 1x10 ports") {
+	_, err := q.Run(t.Context())
+	if !errors.Is(err, ErrRequest) || !strings.Contains(err.Error(), "for the measured nodes with 1x10 ports") {
 		t.Error(err)
 	}
 }
