@@ -320,3 +320,25 @@ func TestRepeat(t *testing.T) {
 		}
 	})
 }
+
+// A resumed soak comes to the same conclusion as a reader of its file.
+func TestResumedSoakKeepsItsFailedRounds(t *testing.T) {
+	simulate(t, "a crash", func(t *testing.T) {
+		sim, o := newCluster(t, 2, 1), newRunOptions(t, 1)
+		o.Repeat, o.Request.Sizes = 10*time.Second, []int64{4 << 20}
+		sim.Fail = failNth(launch.KindCase, 3, func(simcluster.Command) error { return errInjected })
+		first, err := Run(t.Context(), setupOn(sim, t.Output()), o)
+		if err != nil || len(first.Drift.Failed) != 1 {
+			t.Fatalf("error %v, report %+v", err, first.Drift)
+		}
+		o.Resume = o.Output
+		second, err := Run(t.Context(), setupOn(newCluster(t, 2, 1), t.Output()), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored := Repetitions(readResults(t, o.Output))[0].Judge()
+		if got := second.Drift; len(got.Failed) != 1 || len(stored.Failed) != 1 || got.Rounds != stored.Rounds {
+			t.Errorf("%d of %d rounds failed; in the file, %d of %d", len(got.Failed), got.Rounds, len(stored.Failed), stored.Rounds)
+		}
+	})
+}
