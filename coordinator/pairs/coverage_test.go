@@ -27,3 +27,13 @@ func TestUntested(t *testing.T) {
 		}
 	}
 }
+
+func TestPortsBeyondTheRailsAreUntested(t *testing.T) {
+	for ports, gaps := range map[int]int{1: 0, 2: 0, 3: 1} {
+		table := railsTable(6, 2, 48, never, OneWay)
+		table.portCounts.Count = ports
+		if got := table.Untested(); len(got) != gaps {
+			t.Errorf("2 rails on %d ports: %q", ports, got)
+		}
+	}
+}

@@ -165,3 +165,19 @@ func TestAutoSuggestsAProfileWithEnoughGPUs(t *testing.T) {
 		}
 	}
 }
+
+// A run of 8 GiB meets one limit. The other is open only if the run was asked for its size.
+func TestLimitBeyondGPUMemoryIsNoPass(t *testing.T) {
+	const limit = "  - {test: all_reduce, scope: intra, at_least: 300, unit: GB/s, source: a, bytes: "
+	p, err := profile.Parse(strings.NewReader("name: p\nlimits:\n"+limit+"8G}\n"+limit+"32G}\n"), "p")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for asked, ok := range map[int64]bool{16 << 30: true, 32 << 30: false} {
+		results := []record.Result{intraRun("a", 400, 0)}
+		results[0].LoweredFrom = asked
+		if c := OfResults(results, imports.Ends{}, ByProfile(p, results)); c.OK() != ok {
+			t.Errorf("lowered from %d GiB: %+v", asked>>30, c)
+		}
+	}
+}
