@@ -104,6 +104,9 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 			return nil, fmt.Errorf("%s has no results", s.Label)
 		}
 	}
+	if base := sides[0]; !slices.ContainsFunc(base.Results, showsTest) {
+		return nil, fmt.Errorf("%w: %s failed: %s", ErrNothingInCommon, base.Label, textfmt.Sanitize(base.Results[0].Error, 200))
+	}
 	c.Nodes = nodeRows(sides)
 	sides, c.Warnings = alignJobs(withScopes(withLoopback(sides)))
 	apart := varyingWithinSide(sides)
@@ -143,6 +146,9 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	c.findDifferences(sides, cases, order, apart)
 	return c, nil
 }
+
+// showsTest is false for the record of a log that failed before it showed a test. That record names no tool.
+func showsTest(r record.Result) bool { return r.Source != record.ImportedSource || r.Error == "" }
 
 // comparable reports whether the baseline and at least one variant have the case.
 func (r *Row) comparable() bool {

@@ -104,5 +104,9 @@ func TestNoLaunchReachesItsHeader(t *testing.T) {
 		if err == nil || errors.Is(err, compare.ErrLost) || !strings.Contains(err.Error(), "signal 11") {
 			t.Errorf("in the baseline, one file %t: %v", oneFile, err)
 		}
+		_, err = compare.Compare([]compare.Side{bad, bad}, compare.CompareOptions{})
+		if !errors.Is(err, compare.ErrNothingInCommon) || errors.Is(err, compare.ErrLost) {
+			t.Errorf("in both, one file %t: %v", oneFile, err)
+		}
 	}
 }
