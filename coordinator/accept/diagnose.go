@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
 )
 
@@ -268,10 +269,10 @@ func (in *Input) typical(c *pairs.Culprit) float64 {
 
 // loopbackOf returns the loopback test of a culprit's port, or nil if it was not tested.
 func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
-	rail := 0
+	rail, hasOnePort := 0, len(sliceutil.Distinct(in.index().ports[c.Nodes[0]])) == 1
 	if len(c.Rails) == 1 {
 		rail = c.Rails[0]
-	} else if len(c.Rails) > 1 || c.Kind != pairs.Port {
+	} else if !hasOnePort && (len(c.Rails) > 1 || c.Kind != pairs.Port) {
 		return in.loopbackOfSeveral(c)
 	}
 	node, port := c.Nodes[0], in.portName(c.Nodes[0], rail)

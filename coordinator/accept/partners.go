@@ -85,7 +85,7 @@ func (in *Input) lacksPartners(r *Report) bool {
 // mayBeBehindUplinks reports whether slow uplinks would explain a culprit: it is a whole node that joins a running cluster,
 // and no other tested node is known to share its leaf switch.
 func (in *Input) mayBeBehindUplinks(c *pairs.Culprit) bool {
-	isOnAllRails := c.Kind == pairs.Node && in.Table != nil && in.Table.Rails > 1
+	isOnAllRails := c.Kind == pairs.Node && in.Table != nil && in.Table.Ports() > 1
 	return in.isReplacement() && isOnAllRails && !in.Table.HasNeighbour(c.Nodes[0])
 }
 

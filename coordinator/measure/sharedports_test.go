@@ -150,3 +150,18 @@ func TestAcceptanceOnSharedPorts(t *testing.T) {
 		}
 	})
 }
+
+// A node's only port is diagnosed like one of several: its loopback clears the card, which leaves the cable.
+func TestSlowCableOfASharedPort(t *testing.T) {
+	for _, ranks := range []int{2, 4} {
+		simulate(t, fmt.Sprint(ranks/2, " ports"), func(t *testing.T) {
+			sim, o := gpuAcceptance(t, 6, ranks, "")
+			sim.PortOf, sim.SlowPorts = twoRanksPerPort, map[simcluster.Port]float64{{Node: 2}: 0.5}
+			got := mustAccept(t, sim, o).Report.Diagnoses
+			isOther := func(d accept.Diagnosis) bool { return d.Node != "gpu002" || !strings.HasPrefix(d.Cause, "cable") }
+			if len(got) == 0 || slices.ContainsFunc(got, isOther) {
+				t.Errorf("expected the cable of gpu002: %+v", got)
+			}
+		})
+	}
+}
