@@ -59,8 +59,8 @@ func (r *Report) newScreen() *Screen {
 	if !render.HasFigures(&r.Details) {
 		s.closing.Speed = r.Conclusion.Speed
 	}
-	if r.showsLineRate {
-		s.closing.Limit = r.Conclusion.Limit
+	if r.showsLineRate && r.Conclusion.Limit != "" {
+		s.closing.Limit = r.Conclusion.Limit + " by all_reduce"
 	}
 	s.addCauses(r.Causes)
 	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }

@@ -32,7 +32,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 			t.downgradeIfSymmetric(r)
 			t.downgradeKnownPatterns(r)
 		default:
-			r = t.judgeFabric(t.withLineRate(l))
+			r = t.judgeWithLineRate(l)
 		}
 		t.namePorts(r)
 		t.flagSubstitutes(r)

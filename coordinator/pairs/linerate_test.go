@@ -3,6 +3,7 @@ package pairs
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"busbw/reports/record"
@@ -31,6 +32,9 @@ func TestFewNodesPassAtTheLineRate(t *testing.T) {
 		}
 		if len(got.Good) != wantGood || slices.ContainsFunc(got.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail }) {
 			t.Errorf("seed %d: %q pass, expected %d; culprits %+v", seed, got.Good, wantGood, got.Culprits)
+		}
+		if wantGood == 0 && !strings.Contains(got.Doubt, "89 %") {
+			t.Errorf("seed %d: the share of the slowest pair is missing in %q", seed, got.Doubt)
 		}
 		if got, _ = Judge(table, Limits{LineGBps: line, GBps: line}); len(got.Good) > 0 {
 			t.Errorf("seed %d: %q pass below a given limit", seed, got.Good)
