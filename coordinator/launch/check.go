@@ -237,8 +237,8 @@ func factRules() []factRule {
 			"check the node's links (nvidia-smi nvlink -s), its fabric manager, and whether MIG is on"},
 		{"GPUs", false, record.Fail, "if a GPU is missing, check the kernel log (Xid 79) and its slot; accept other models separately"},
 		{"RDMA devices", false, record.Fail, "if a NIC is missing, check lspci, the kernel log and its slot; accept other models separately"},
-		{"RDMA ports active", false, record.Fail, "see the port findings of the node"},
-		{"RDMA port rates", false, record.Fail, "see the rate findings of the node"},
+		{"RDMA ports active", false, record.Fail, "check the cable and the switch port of each port that is down"},
+		{"RDMA port rates", false, record.Fail, "check the cable of the slower port, and the speed of its switch port"},
 		{"subnet manager", false, record.Warn, "check that the nodes are on one fabric: ports in a subnet report the same subnet manager"},
 		{"RoCE GID row", false, record.Warn, "leave NCCL_IB_GID_INDEX unset: one index for all nodes cannot work"},
 		{memlockFact, false, record.Fail, "raise it where the worker is started (systemd: LimitMEMLOCK=infinity)"},
@@ -412,7 +412,7 @@ func commonestFirst(by map[string][]string) []string {
 func splitFinding(rule factRule, d *record.Difference, evidence []record.Evidence) record.Finding {
 	return record.Finding{ID: findingid.NodesEqual, Verdict: withoutMajority(rule.verdict), Subject: d.Fact,
 		Got: describeSplit(commonestFirst(d.Nodes), d.Nodes), Want: "equal on all nodes", Evidence: evidence,
-		Device: countedDevices(d.Fact), Difference: d, Remedy: "decide which is right; " + rule.remedy}
+		Device: countedDevices(d.Fact), Difference: d, Remedy: "decide which is right: " + rule.remedy}
 }
 
 // describeSplit lists the nodes that have each value, for a fact without a majority.

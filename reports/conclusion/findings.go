@@ -76,6 +76,9 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 	}
 	groups := slices.DeleteFunc(GroupFindings(fs), func(g FindingGroup) bool { return g.Verdict != c.Verdict })
 	first := groups[0]
+	if c.Verdict == record.Warn {
+		first = mostTelling(groups, fs)
+	}
 	c.Behind = describeFinding(first.Finding)
 	if len(groups) > 1 {
 		c.Behind += fmt.Sprintf("; and %d more", len(groups)-1)
@@ -84,6 +87,25 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 		c.Next = firstStep(textfmt.Printable(first.Remedy))
 	}
 	return c
+}
+
+// mostTelling returns the first warning that sets nodes apart. Those that all nodes share follow, and then the limits by design.
+func mostTelling(warnings []FindingGroup, all []record.Finding) FindingGroup {
+	nodes := map[string]bool{}
+	for i := range all {
+		nodes[all[i].Node] = true
+	}
+	delete(nodes, "")
+	rank := func(g FindingGroup) int {
+		switch {
+		case g.State == record.ByDesign:
+			return 2
+		case len(g.Nodes) == len(nodes):
+			return 1
+		}
+		return 0
+	}
+	return slices.MinFunc(warnings, func(a, b FindingGroup) int { return rank(a) - rank(b) })
 }
 
 func isUnjudgedBenchmark(f record.Finding) bool { return f.ID == findingid.Benchmark }

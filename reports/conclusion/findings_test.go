@@ -86,3 +86,18 @@ func TestFindingsLeadWithTheWorst(t *testing.T) {
 		}
 	}
 }
+
+// What all nodes share, or what is built that way, comes after a warning about single nodes.
+func TestNextStepIsForTheOddNode(t *testing.T) {
+	warning := func(node, id string) record.Finding {
+		return record.Finding{ID: id, Verdict: record.Warn, Node: node, Subject: id, Remedy: "fix " + id}
+	}
+	byDesign := warning("a", "slot")
+	byDesign.State = record.ByDesign
+	found := []record.Finding{byDesign, warning("a", "rate"), warning("b", "rate"), warning("b", "link")}
+	for n, want := range map[int]string{1: "fix slot", 3: "fix rate", 4: "fix link"} {
+		if got := FromFindings(found[:n], "").Next; got != want {
+			t.Errorf("of %d findings: %q, expected %q", n, got, want)
+		}
+	}
+}
