@@ -12,12 +12,17 @@ import (
 // FewestCards returns the smallest number of GPUs of nodes whose GPUs may differ by design, and 0 for other nodes.
 func FewestCards(nodes []record.Topology) int { return smallestCardSet(nodes).count }
 
-// smallestCardSet returns the GPUs of the node that FewestCards counts.
+// maxGPUsOfSmallServer is our choice. With more, one GPU less than on the other node is rather a loss than a design.
+const maxGPUsOfSmallServer = 2
+
+// smallestCardSet returns the GPUs of the node that FewestCards counts. Two small servers are no fabric, even with RDMA.
 func smallestCardSet(nodes []record.Topology) (smallest gpuSet) {
+	isSmall := func(t record.Topology) bool { return len(t.GPUs) <= maxGPUsOfSmallServer }
+	areTwoSmall := len(nodes) == 2 && sliceutil.All(nodes, isSmall)
 	for i := range nodes {
 		g := gpuSetOf(&nodes[i])
-		model, hasRDMA := hardware.GPUOf(g.model), len(dataNICs(&nodes[i], nil)) > 0
-		if mayBeBoard := g.up > 0 && !model.IsCard(); mayBeBoard || !model.MayDifferByDesign(hasRDMA) {
+		model, inFabric := hardware.GPUOf(g.model), len(dataNICs(&nodes[i], nil)) > 0 && !areTwoSmall
+		if mayBeBoard := g.up > 0 && !model.IsCard(); mayBeBoard || !model.MayDifferByDesign(inFabric) {
 			return gpuSet{}
 		}
 		if g.count > 0 && (smallest.count == 0 || g.count < smallest.count) {

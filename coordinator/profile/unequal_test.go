@@ -21,6 +21,23 @@ func TestAutoOnUnequalNodes(t *testing.T) {
 	}
 }
 
+// Of two small servers, neither shows how many cards the other should have. Larger ones do, and so does a majority.
+func TestAutoOnServersWithUnequalCards(t *testing.T) {
+	port := record.NIC{Name: "mlx5_0", Gbps: new(100.0), RDMA: true, Up: new(true), Layer: "InfiniBand"}
+	for _, c := range []struct {
+		gpus []int
+		want int
+	}{{[]int{2, 1}, 1}, {[]int{1, 2}, 1}, {[]int{3, 2}, 3}, {[]int{7, 8}, 8}, {[]int{2, 2, 1}, 2}} {
+		var nodes []record.Topology
+		for _, n := range c.gpus {
+			nodes = append(nodes, record.Topology{GPUs: slices.Repeat([]record.GPU{{Name: "NVIDIA A40"}}, n), NICs: []record.NIC{port}})
+		}
+		if got := FoundInTopologies(nodes).gpus.count; got != c.want {
+			t.Errorf("with %v GPUs, auto requires %d, expected %d", c.gpus, got, c.want)
+		}
+	}
+}
+
 // The profile admits the same differences as busbw check: those of cards, whether or not bridges join them.
 func TestOnlyCardsMayDifferInNumber(t *testing.T) {
 	bridge := []record.NVLink{{Up: new(true), RemoteKind: record.ToGPU}}

@@ -153,7 +153,8 @@ func (g GPU) IsModule() bool { return g.Form == Board || g.Form == Rack }
 func (g GPU) MayBeCard() bool { return g.IsCard() || !g.IsListed() && g.Form == 0 }
 
 // MayDifferByDesign reports whether machines with this GPU are often built one by one, so that their GPUs need not be alike.
-func (g GPU) MayDifferByDesign(hasRDMA bool) bool { return g.MayBeCard() && !hasRDMA }
+// The nodes of an RDMA fabric are not.
+func (g GPU) MayDifferByDesign(inFabric bool) bool { return g.MayBeCard() && !inFabric }
 
 // NVLinkGBps returns the payload rate of all wired links per direction, or 0 if their number is unknown.
 func (g GPU) NVLinkGBps() float64 { return float64(g.Links) * g.Family.NVLink().GBps }
