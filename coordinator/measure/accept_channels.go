@@ -42,13 +42,17 @@ func activeRDMAPorts(t record.Topology) []record.NIC {
 	return sliceutil.Filter(t.NICs, func(n record.NIC) bool { return n.RDMA && n.CarriesData() && n.Up != nil && *n.Up })
 }
 
+func hasOnlyEthernetPorts(t record.Topology) bool {
+	return sliceutil.All(activeRDMAPorts(t), func(n record.NIC) bool { return n.Layer == naming.Ethernet })
+}
+
 // hostsWithPorts returns the hosts that have such ports, and on which NCCL must use them. A site may ask for sockets instead:
 // outside a rack if the pairs have cleared the ports, and otherwise if they are Ethernet NICs, most of which can also do RoCE.
 func (a *acceptRun) hostsWithPorts() map[string]bool {
 	hosts, domains := map[string]bool{}, profile.Domains(a.input.Topologies)
 	for _, t := range a.input.Topologies {
 		ports := activeRDMAPorts(t)
-		mayUseSockets := !slices.ContainsFunc(ports, func(n record.NIC) bool { return n.Layer != naming.Ethernet })
+		mayUseSockets := hasOnlyEthernetPorts(t)
 		if a.pairsOverRDMA {
 			mayUseSockets = domains[t.Node] == ""
 		}

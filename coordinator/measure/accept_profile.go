@@ -56,10 +56,11 @@ func (a *acceptRun) buildProfile(auto *profile.Profile, answers inspection) {
 // needsAuto reports whether no node could pass without a profile, and the profile auto has a limit for their ports.
 func (a *acceptRun) needsAuto(nodes []record.Topology) bool {
 	areTooFew := len(a.members) > 1 && len(a.members) < accept.ComparedNodes
-	hasPorts := func(t record.Topology) bool { return slices.ContainsFunc(t.NICs, record.NIC.Works) }
 	allHavePorts := len(nodes) > 0 && sliceutil.All(nodes, hasPorts)
 	return a.opts.AutoIfFew && a.opts.Profile == nil && areTooFew && allHavePorts
 }
+
+func hasPorts(t record.Topology) bool { return slices.ContainsFunc(t.NICs, record.NIC.Works) }
 
 // saveAutoProfile saves the profile that was built. The re-test uses that file, because a few repaired nodes may not be like most.
 func (a *acceptRun) saveAutoProfile() error {
@@ -84,7 +85,9 @@ func (a *acceptRun) fitProfile() {
 	if a.input.Profile = a.opts.Profile; a.opts.Profile != nil {
 		return
 	}
-	if name := profile.Fitting(found); name != "" {
+	withPorts := sliceutil.Count(a.input.Topologies, hasPorts)
+	areMixed := withPorts > 0 && 2*withPorts <= len(a.input.Topologies) // a profile would fail all those without RDMA
+	if name := profile.Fitting(found); name != "" && !areMixed {
 		fmt.Fprintf(a.Errs, "busbw: note: no profile is given; --profile %s has limits for the hardware of these nodes\n", name)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
@@ -273,11 +274,11 @@ func (a *acceptRun) needNoDeviceTest() bool {
 	return allKnown && len(remaining) > 0 && !accept.HaveDevices(remaining)
 }
 
-// dropNodesWithoutRDMA removes the nodes without a usable RDMA port, unless no node has one. A single such node
-// would force all traffic onto TCP, and the results would say nothing about the others.
+// dropNodesWithoutRDMA removes the nodes without a usable RDMA port, unless no node has one, or the command turns RDMA off.
+// A single such node would force all traffic onto TCP, and the results would say nothing about the others.
 func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, d *deviceRun) []cluster.Member {
 	with := sliceutil.Filter(members, func(m cluster.Member) bool { return d.untested[m.Host][launch.NICLoopback] == "" })
-	if len(with) == 0 || len(with) == len(members) {
+	if len(with) == 0 || len(with) == len(members) || ncclenv.From(a.req.Settings).IB.Disable {
 		return members
 	}
 	for _, m := range members {
@@ -285,7 +286,7 @@ func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, d *deviceRun)
 			fmt.Fprintf(a.Errs, "node %s is excluded from the remaining stages, because it lacks RDMA: %s\n", m.Host, why)
 			f := record.Finding{Verdict: record.Fail, Node: m.Host, Subject: "RDMA ports", Got: why,
 				Want: fmt.Sprintf("a usable port, as on %d of %d nodes", len(with), len(members))}
-			f.ID, f.Remedy = whyNoRDMA(d.hidden[m.Host])
+			f.ID, f.Remedy = a.whyNoRDMA(d.hidden[m.Host])
 			a.input.Findings = append(a.input.Findings, f)
 		}
 	}
@@ -293,7 +294,7 @@ func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, d *deviceRun)
 }
 
 // whyNoRDMA returns the id and the remedy of the finding about a node without a usable port. Hidden ports are a fault of the set-up.
-func whyNoRDMA(hidden launch.HiddenPorts) (id, remedy string) {
+func (a *acceptRun) whyNoRDMA(hidden launch.HiddenPorts) (id, remedy string) {
 	switch hidden {
 	case launch.NoDeviceFiles:
 		return findingid.RDMADevice, "restart the worker's container, which may have started before the node had /dev/infiniband; " +
@@ -301,8 +302,12 @@ func whyNoRDMA(hidden launch.HiddenPorts) (id, remedy string) {
 	case launch.NoUverbs:
 		return findingid.RDMADevice, "load ib_uverbs on the node (modprobe ib_uverbs); if the worker has a container, restart that"
 	}
-	return findingid.NICLoopback, "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP; " +
-		"if it is built without RDMA, accept it separately: add --exclude, and lower --nodes"
+	remedy = "run busbw check on the node; it was excluded from the inter-node tests, which would otherwise use TCP; " +
+		"if it is built without RDMA, accept it separately (add --exclude, and lower --nodes)"
+	if a.opts.Profile == nil && sliceutil.All(a.input.Topologies, hasOnlyEthernetPorts) {
+		remedy += ", or set " + string(noRDMA) + " to test TCP, as jobs that span these nodes must"
+	}
+	return findingid.NICLoopback, remedy
 }
 
 func (a *acceptRun) ranksOf(m cluster.Member) int {

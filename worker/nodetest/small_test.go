@@ -152,6 +152,19 @@ func TestSmallClustersWorkByDefault(t *testing.T) {
 	}
 }
 
+// NCCL does not mix RDMA and sockets. The fix names the setting with which both nodes are tested over TCP.
+func TestSmallServerBesideOneWithoutRDMA(t *testing.T) {
+	t.Parallel()
+	join := strings.Join(start(t, smallMachine("lab-server", 1), smallMachine("ethernet-2", 2)), " ")
+	u, accept := newUser(t, smallMachine("laptop", 9)), "busbw accept --min 0.00001 --min-both 0.00001 --nodes 2 "+join
+	out := u.enter(shortened(accept), 3)
+	expectAll(t, out, "NCCL_IB_DISABLE=1")
+	if strings.Contains(out, "--profile auto") {
+		t.Error("the profile auto would fail the node without RDMA")
+	}
+	u.follow("NCCL_IB_DISABLE=1 " + accept)
+}
+
 func TestSmallMachineWithoutNCCL(t *testing.T) {
 	t.Parallel()
 	m := smallMachine("laptop", 1)
