@@ -380,8 +380,9 @@ func fitIdleGPUs(ranks []*rank, c *activeCase) bool {
 	need := map[int]int64{} // by GPU
 	for _, k := range ranks {
 		d := k.gpuCtx.Device
-		k.slots.plan(k, c, false, 1) // allocateGPU stops at the first rank that it refuses
-		need[d.Ordinal] += k.slots.bytes()
+		var single slots // allocateGPU has not planned those of the ranks after a refused one
+		single.plan(k, c, false, 1)
+		need[d.Ordinal] += single.bytes()
 		if need[d.Ordinal] > launch.RoomForBuffers(d.Memory) {
 			return false
 		}
