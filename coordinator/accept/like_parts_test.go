@@ -41,6 +41,11 @@ func TestOnlyLikeDevicesAreCompared(t *testing.T) {
 	for gbps, want := range map[float64]string{3.49: "[fail]", 3.51: "[warn]", 6.99: "[warn]", 7.01: "[pass]"} {
 		expect("alone", want, nil, x16("a", 0, gbps))
 	}
+	for bytes, want := range map[int64]string{minSteadyBytes: "[fail]", minSteadyBytes - 1: "[pass]"} {
+		slow := x16("a", 0, 0.1)
+		slow.Bytes = bytes
+		expect("only large copies are held to the slot", want, nil, slow)
+	}
 	expect("as slow as its narrow neighbour", "[fail pass]", nil, x16("a", 0, 3), x4("a", 1, 3))
 	broken := x4("a", 1, 3)
 	broken.Error = "launch failed"

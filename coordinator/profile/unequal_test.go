@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
@@ -79,4 +80,23 @@ func TestAutoOnMixedCards(t *testing.T) {
 			t.Errorf("%s: the first node gets %s, and the last %s", name, first, last)
 		}
 	}
+}
+
+// Without a majority, the least of each kind counts, whichever node has it. A node without GPUs sets no number.
+func TestSmallestTypeOfMixedCards(t *testing.T) {
+	node := func(model string, gpus, links, ports int) record.Topology {
+		g := record.GPU{Name: model, NVLinks: slices.Repeat([]record.NVLink{{Up: new(true), RemoteKind: record.ToGPU}}, links)}
+		n := record.Topology{GPUs: slices.Repeat([]record.GPU{g}, gpus)}
+		for i := range ports {
+			n.NICs = append(n.NICs, record.NIC{Name: fmt.Sprint("mlx5_", i), Gbps: new(100.0), RDMA: true, Up: new(true)})
+		}
+		return n
+	}
+	const a40, geforce = "NVIDIA A40", "NVIDIA GeForce RTX 4080"
+	a, b := node(a40, 4, 4, 1), node(geforce, 3, 0, 2)
+	for _, nodes := range [][]record.Topology{{a, b}, {b, a}} {
+		got := FoundInTopologies(nodes)
+		expectThat(t, "GPUs, NVLinks, ports and NICs", "3 0 1 1", got.gpus.count, got.gpus.up, got.Network.Ports, got.Network.Cards)
+	}
+	expectThat(t, "beside a node without GPUs", "1", FewestCards([]record.Topology{node(a40, 1, 0, 0), {}, node(a40, 2, 0, 0)}))
 }

@@ -62,6 +62,7 @@ func TestSlotsByDesign(t *testing.T) {
 		{"idle at x2 in an x4 slot", gpu(8, 2, false), 4, record.Warn, false},
 		{"a slot that a hypervisor has invented", gpu(8, 16, true), 1, record.Pass, false},
 		{"two ports fit", nic(8, 50), 8, record.Pass, false},
+		{"two ports just fit", nic(8, 63), 8, record.Pass, false},
 		{"two ports do not fit", nic(8, 80), 8, record.Warn, true},
 		{"two ports trained to x4", nic(4, 80), 8, record.Fail, false},
 	} {
