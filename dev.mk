@@ -245,9 +245,9 @@ test-defaults: ## run and accept without tuning flags on two fake HGX H100 nodes
 test-defaults-accept: ## accept without tuning flags on two fake HGX H100 nodes (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 55m -v -run TestDefaults/accept -defaults
 
-# About an hour, mostly for the sweeps.
-test-defaults-small: ## the first commands and their next steps, without tuning flags, on each small machine (root)
-	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 3h -v -run TestSmallMachinesWorkByDefault -defaults -all-platforms
+# Most of its time goes to the sweeps.
+test-defaults-small: ## the first commands and their next steps, without tuning flags, on each small machine and cluster (root)
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 3h -v -run 'TestSmall.*WorkByDefault' -defaults -all-platforms
 
 # Each takes a few seconds.
 .PHONY: test-sequences

@@ -94,10 +94,16 @@ func requireAllPlatforms(t *testing.T) {
 	}
 }
 
-// firstCommands are what a user tries before an acceptance.
-var firstCommands = []string{
-	"busbw check", "busbw selftest", "busbw run", "busbw run --engine nccl",
-	"busbw sweep --env NCCL_ALGO=Tree", "busbw sweep --engine nccl --env NCCL_ALGO=Tree",
+// firstCommands returns what a user tries first, with some acceptances. The key is a line of fakecuda.conf.
+// With default flags, a sweep goes on until the GPUs are full, which takes the fakes minutes for each 10 MiB.
+func firstCommands(acceptances ...string) map[string][]string {
+	tests := append([]string{"busbw check", "busbw selftest"}, acceptances...)
+	runs := []string{"busbw run", "busbw run --engine nccl"}
+	sweeps := []string{"busbw sweep --env NCCL_ALGO=Tree", "busbw sweep --engine nccl --env NCCL_ALGO=Tree"}
+	if !*defaults {
+		return map[string][]string{"FAKECUDA_MEM=64": slices.Concat(tests, runs, sweeps)}
+	}
+	return map[string][]string{"FAKECUDA_MEM=256": tests, "FAKECUDA_MEM=64": runs, "FAKECUDA_MEM=16": sweeps}
 }
 
 // On a healthy machine, every command works with default flags, and so does every next command that it prints.
@@ -108,15 +114,12 @@ func TestSmallMachinesWorkByDefault(t *testing.T) {
 				requireAllPlatforms(t)
 			}
 			t.Parallel()
-			m := smallMachine(p.Name, 1)
-			if *defaults && len(m.gpus) == 1 { // the default run puts four ranks on it
-				m.CUDA = append([]string{"FAKECUDA_MEM=256"}, m.CUDA...)
+			for memory, lines := range firstCommands("busbw accept") {
+				u := newUser(t, smallMachine(p.Name, 1, memory))
+				for _, line := range lines {
+					u.follow(line)
+				}
 			}
-			u := newUser(t, m)
-			for _, line := range firstCommands {
-				u.follow(line)
-			}
-			u.follow("busbw accept")
 		})
 	}
 }
@@ -134,19 +137,21 @@ func TestSmallClustersWorkByDefault(t *testing.T) {
 				requireAllPlatforms(t)
 			}
 			t.Parallel()
-			var machines []*Machine
-			for i, p := range platforms {
-				machines = append(machines, smallMachine(p, i+1))
-			}
-			join := strings.Join(start(t, machines...), " ")
-			u := newUser(t, smallMachine("laptop", 9))
 			const accept = "busbw accept --min 0.00001 --min-both 0.00001"
-			lines := append(slices.Clone(firstCommands), accept)
+			acceptances := []string{accept}
 			if name == "two unequal" { // there, auto has no limits
-				lines = append(lines, accept+" --profile auto")
+				acceptances = append(acceptances, accept+" --profile auto")
 			}
-			for _, line := range lines {
-				u.follow(fmt.Sprintf("%s %s --nodes %d", line, join, len(machines)))
+			u := newUser(t, smallMachine("laptop", 9))
+			for memory, lines := range firstCommands(acceptances...) {
+				var machines []*Machine
+				for i, p := range platforms {
+					machines = append(machines, smallMachine(p, i+1, memory))
+				}
+				join := strings.Join(start(t, machines...), " ")
+				for _, line := range lines {
+					u.follow(fmt.Sprintf("%s %s --nodes %d", line, join, len(machines)))
+				}
 			}
 		})
 	}
