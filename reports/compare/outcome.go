@@ -37,7 +37,7 @@ func magnitude(change float64) float64 { return math.Abs(math.Log1p(change)) }
 // isInsignificant reports whether the cell had enough launches for a test, which found no difference.
 func (c *Cell) isInsignificant() bool { return c.Verdict == Same && !c.underpowered }
 
-// direction says whether the cell is faster than the baseline. It must have a Change.
+// direction reports whether the cell is faster than the baseline. It must have a Change.
 func (c *Cell) direction() sizerange.Direction {
 	return sizerange.Point{Change: *c.Change, Evidence: c.evidence()}.Direction()
 }

@@ -6,7 +6,7 @@ import "busbw/reports/stats"
 // single launches often differ by a few percent.
 const MinUntestedChange = 0.1
 
-// Direction says whether the variant is faster than the baseline. Its negation is the baseline's direction.
+// Direction reports whether the variant is faster than the baseline. Its negation is the baseline's direction.
 type Direction int
 
 // The directions.
