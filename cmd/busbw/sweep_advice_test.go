@@ -143,7 +143,8 @@ func TestSweepOfTheGuide(t *testing.T) {
 	keepPage(t, "sweep", simulatedNote, page, "<h1>use the tuner file", "<td>16 nodes, 128 ranks</td>", "2.26.2", "ranks hang", "chart sizes")
 	sample := "```text\n" + regexp.MustCompile(` +\n`).ReplaceAllString(screen, "\n") + "```"
 	if *samples {
-		clitest.WriteFile(t, path, regexp.MustCompile("(?s)```text\n.*?```").ReplaceAllLiteralString(guide, sample))
+		renewed := regexp.MustCompile("(?s)```text\n.*?```").ReplaceAllLiteralString(guide, sample)
+		clitest.WriteFile(t, path, strings.TrimRight(renewed, "\n")) // WriteFile ends the last line
 	} else if !strings.Contains(guide, sample) {
 		t.Errorf("the guide's sample is stale (make demo renews it). The screen is\n%s", screen)
 	}
