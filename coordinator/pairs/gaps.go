@@ -216,18 +216,7 @@ func (l *locator) flagIfTooSparse() bool {
 		return false
 	}
 	fast := l.lv.SlowPair
-	st := make([]state, len(l.t.Nodes)*l.t.Rails*int(numSides))
-	for i := range l.routes {
-		r := &l.routes[i]
-		for _, u := range l.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: l.lv.Direction}) {
-			if st[u] == unmeasured {
-				st[u] = unexplainedSlow
-			}
-			if r.value() >= fast {
-				st[u] = good
-			}
-		}
-	}
+	st := l.statesByBestRoute(fast)
 	unsure := slices.ContainsFunc(l.partitions, func(p *partition) bool { return p.uncertain })
 	all, slow := make([]int, l.t.Rails), make([]int, l.t.Rails)
 	var vs []float64
@@ -248,11 +237,29 @@ func (l *locator) flagIfTooSparse() bool {
 	if !unsure || len(vs) == 0 {
 		return false
 	}
-	l.ambiguous, l.state, l.partitions = true, st, nil
+	// A port that stays below the limit is not good, even if it is like the others.
+	l.ambiguous, l.state, l.partitions = true, l.statesByBestRoute(l.lv.Slow), nil
 	l.flagGroupsOrNodes(l.unexplained(unexplainedSlow), median(vs),
 		fmt.Sprintf("%d of %d paths are slow, also between nodes that are fast with others: groups of nodes are slow with each other",
 			len(vs), len(l.routes)))
 	return true
+}
+
+// statesByBestRoute classifies each unit as good if one of its routes reaches fast GB/s, whoever the partner is.
+func (l *locator) statesByBestRoute(fast float64) []state {
+	st := make([]state, len(l.t.Nodes)*l.t.Rails*int(numSides))
+	for i := range l.routes {
+		r := &l.routes[i]
+		for _, u := range l.t.units(Sample{A: r.a, B: r.b, Rail: r.rail, Direction: l.lv.Direction}) {
+			if st[u] == unmeasured {
+				st[u] = unexplainedSlow
+			}
+			if r.value() >= fast {
+				st[u] = good
+			}
+		}
+	}
+	return st
 }
 
 // possibleLoneMember returns the slow units of node n if n is in no group and is about as slow as the gaps between

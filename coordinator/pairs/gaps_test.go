@@ -3,6 +3,7 @@ package pairs
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -160,6 +161,7 @@ func TestTooFewPairsToTellGroupsFromNodes(t *testing.T) {
 		unsure = "undecided [] [] 50 warn low"
 	)
 	uncertain := func(l *locator) { l.partitions[0].uncertain = true }
+	limit95 := func(l *locator) { l.lv.Slow = 95 }
 	for rule, c := range map[string]struct {
 		samples string
 		edit    func(*locator)
@@ -174,6 +176,7 @@ func TestTooFewPairsToTellGroupsFromNodes(t *testing.T) {
 		"the last node is slow":               {fast + "0-6=50 2-6=50 4-6=50", nil, ""},
 		"the first node is slow":              {"1-2=90 3-4=90 0-1=50 0-2=50 0-3=50", nil, ""},
 		"nodes that were never fast":          {fast + slow + "6-7=45", nil, "undecided [n6 n7] [] 50 warn low"},
+		"nodes just below the limit":          {"0-1=95 2-3=95 4-5=94.9 " + slow, limit95, "undecided [n4 n5] [] 50 warn low"},
 		"a gap explains them":                 {fast + "0-2=50 0-3=50 1-2=50 1-3=50", nil, ""},
 		"the leaves are known":                {fast + slow, func(l *locator) { l.t.Leaf = strings.Split("aabbcc", "") }, ""},
 		"most pairs were measured":            {fast + slow, func(l *locator) { l.sparse = false }, ""},
@@ -181,7 +184,7 @@ func TestTooFewPairsToTellGroupsFromNodes(t *testing.T) {
 		"uncertain groups, nothing slow":      {fast, uncertain, ""},
 	} {
 		l := partitionedLocator(tableOf(c.samples), Both, -1, "0011----")
-		l.sparse, l.state = true, nil
+		l.sparse, l.state, l.lv.Slow = true, nil, l.lv.SlowPair
 		if c.edit != nil {
 			c.edit(l)
 		}
@@ -237,5 +240,41 @@ func TestOptionsThatTellGroupsFromNodes(t *testing.T) {
 		l.flagLoneMembers(l.unexplained(bad))
 		expectByRule(t, rule, "undecided [n1] [] 50 warn low [] "+c.want,
 			blamedParts(l.report.Culprits...), l.unexplained(bad), option.FindAllString(l.report.Culprits[0].Decide, -1))
+	}
+}
+
+// Few rounds among many groups leave a table undecided. A node that narrowly misses the limit with every partner is still not good.
+func TestNarrowMissAmongUndecidedGroups(t *testing.T) {
+	const nodes, groups, rounds = 64, 16, 12
+	for rails := 1; rails <= 2; rails++ {
+		undecided := 0
+		for seed := range uint64(8) {
+			f := newFake(seed, nodes, rails, 0)
+			f.noise, f.limit = 0.003, Limits{GBps: 47.5, Source: "test"} // healthy pairs reach 48 GB/s
+			f.groups(slices.Repeat([]int{nodes / groups}, groups), 0.5, -1)
+			for n := range 8 {
+				f.slowNode(8*n, 0.975)
+			}
+			report, err := Judge(f.measured(rounds), f.limit)
+			if err != nil {
+				t.Errorf("%d rails, seed %d: %v", rails, seed, err)
+				continue
+			}
+			if !slices.ContainsFunc(report.Culprits, func(c Culprit) bool { return c.Kind == Undecided }) {
+				continue
+			}
+			undecided++
+			for n := range 8 {
+				if slices.Contains(report.Good, f.names[8*n]) {
+					t.Errorf("%d rails, seed %d: %s is good at 46.8 GB/s, below the limit of 47.5", rails, seed, f.names[8*n])
+				}
+			}
+			if len(report.Good) == 0 {
+				t.Errorf("%d rails, seed %d: no node is good, although some reach the limit in their own group", rails, seed)
+			}
+		}
+		if undecided == 0 {
+			t.Errorf("%d rails: no table was undecided", rails)
+		}
 	}
 }

@@ -99,7 +99,7 @@ func (l *locator) markPortsAtTheLimit() {
 // flagNarrowMisses flags the ports that miss the limit, but are like the others. They are not measured again: a limit that
 // lies among the healthy ports is missed by many, and no repeat finds a fault in them.
 func (l *locator) flagNarrowMisses() {
-	if l.lv.SlowPair == l.lv.Slow || l.state == nil {
+	if l.lv.SlowPair == l.lv.Slow || l.ambiguous { // flagIfTooSparse has applied the limit
 		return
 	}
 	l.onlyApart = false
