@@ -208,6 +208,7 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 	if err != nil && (len(found) == 0 || ctx.Err() != nil) {
 		return nil, err
 	}
+	warnOfMixedReleases(c, errs, ws)
 	found = append(found, verdict.UnusableWorkers(c.Workers(), c.Members())...)
 	f.lostHosts = verdict.UnjudgedHosts(c.LostHosts(), c.Members(), found)
 	n, answered := 0, 0

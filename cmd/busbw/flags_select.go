@@ -116,6 +116,13 @@ func (c *clusterFlags) noteUnknownNames(cl *launch.Client, errs io.Writer, liste
 	note("--exclude", c.exclude.names)
 }
 
+// warnOfMixedReleases is for commands that only inspect nodes. They go on, but no test would run.
+func warnOfMixedReleases(cl *launch.Client, errs io.Writer, workers []cluster.Member) {
+	if err := cluster.CheckReleases(cl.Self(), workers); err != nil {
+		warn(errs, []string{"no test can run: " + err.Error()})
+	}
+}
+
 // noWorkersError explains why a command has no worker.
 func (c *clusterFlags) noWorkersError(cl *launch.Client) error {
 	switch {

@@ -195,6 +195,7 @@ func (f *topoFlags) queryCluster(ctx context.Context, errs io.Writer) (r topoRep
 	if len(ws) == 0 {
 		return r, f.cluster.noWorkersError(c)
 	}
+	warnOfMixedReleases(c, errs, ws)
 	fmt.Fprintf(errs, "querying %s\n", textfmt.Count(len(ws), "worker"))
 	ts, failed := make([]record.Topology, len(ws)), make([]error, len(ws))
 	ws = c.Probe(ctx, ws)

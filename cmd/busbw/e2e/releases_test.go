@@ -3,6 +3,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -35,6 +36,10 @@ func TestEarlierReleases(t *testing.T) {
 				refusedByName(t, coordinator, old, append([]string{"run", "--sizes", "8,1M", "--time", "5ms"}, join...))
 				refusedByName(t, coordinator, old, append([]string{"pairs", "--bytes", "64K", "--time", "5ms"}, join...))
 				refusedByName(t, coordinator, old, append([]string{"accept", "--bytes", "64K", "--time", "1ms", "--watch", "0s"}, join...))
+				if coordinator == today {
+					warnedByName(t, old, append([]string{"check", "--watch", "0s"}, join...))
+					warnedByName(t, old, append([]string{"topo"}, join[:len(join)-2]...)) // it has no --nodes
+				}
 			})
 		}
 	}
@@ -67,6 +72,17 @@ func startReleases(t *testing.T, workers []release) (join []string) {
 		}
 	}
 	return append(join, "--nodes", "2")
+}
+
+// warnedByName runs a command that only inspects nodes, and therefore goes on.
+func warnedByName(t *testing.T, old release, args []string) {
+	t.Helper()
+	cmd, out, errs := clitest.Command(t, args...)
+	status := clitest.ExitCode(cmd.Run())
+	warning := regexp.MustCompile(`busbw: warning: .*` + old.version + `.*install one version everywhere`)
+	if !warning.MatchString(errs.String()) {
+		t.Errorf("%s: exit %d, want a warning that names %s:\n%s%s", args[0], status, old.version, out, errs)
+	}
 }
 
 func refusedByName(t *testing.T, coordinator, old release, args []string) {
