@@ -201,11 +201,11 @@ prepare: needs-packages needs-arm64 bin/busbw-arm64 $(DEBIAN) $(RELEASES:%=.cach
 	go list -race -export -deps -test $(CONCURRENT) >/dev/null
 	CGO_ENABLED=0 go list -export -deps -test ./cmd/busbw $(NOCGO) >/dev/null
 
-# RDMA on real kernel verbs: emulated machines with Soft-RoCE devices. It takes about 19 minutes of CPU.
+# RDMA on real kernel verbs: emulated machines with Soft-RoCE devices. It took 16 minutes on 2 cores, beside another test.
 test-rdma: needs-lab ## RDMA in the laboratory
 	BUSBW_LAB=1 go test -count=1 -timeout 40m -skip TestAccept ./rdma/lab
 
-# busbw accept on three such machines, of which one has a fault. It takes about 12 minutes of CPU.
+# busbw accept on three such machines, of which one has a fault. It takes 5 minutes on 2 idle cores.
 test-accept: needs-lab ## an acceptance in the laboratory
 	BUSBW_LAB=1 go test -count=1 -timeout 40m -run TestAccept ./rdma/lab
 
