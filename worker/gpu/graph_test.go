@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"unsafe"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -98,20 +99,39 @@ func (m *team) each(do func(i int) error) error {
 	return errors.Join(errs...)
 }
 
+var errWrongElements = errors.New("wrong elements")
+
 // run fills the buffers, runs and validates. It returns the run's number of driver calls.
 func (m *team) run(turn int) (calls int, err error) {
+	return m.runBy(turn, func() error {
+		return m.each(func(i int) error { return m.ranks[i].Run(m.progs[i], m.bufs[i]) })
+	})
+}
+
+// runFirst is run with one rank as far ahead as its waits allow. Lazy streams start only when someone waits for them,
+// so all ranks queue their work, and the others wait after this one has finished.
+func (m *team) runFirst(turn, first int) error {
+	_, err := m.runBy(turn, func() error {
+		queued := m.each(func(i int) error { return m.ranks[i].Queue(m.progs[i], m.bufs[i]) })
+		return errors.Join(queued, m.ranks[first].Wait(), m.each(func(i int) error { return m.ranks[i].Wait() }))
+	})
+	return err
+}
+
+// runBy is run with a function that starts the collective on all ranks and waits for it.
+func (m *team) runBy(turn int, launch func() error) (calls int, err error) {
 	n := len(m.ranks)
 	ready := m.each(func(i int) error {
 		return errors.Join(m.gpus[i].Set(m.bufs[i].Out, 0xa5), m.gpus[i].Fill(m.bufs[i].In, reduce.Input(reduce.Float, reduce.Sum, n, (i+turn)%n, 0, 4*teamCount)))
 	})
 	before, began := driverCalls(), time.Now()
-	err = errors.Join(ready, m.each(func(i int) error { return m.ranks[i].Run(m.progs[i], m.bufs[i]) }))
+	err = errors.Join(ready, launch())
 	calls, m.took = driverCalls()-before, time.Since(began)
 	want := reduce.Result(reduce.Float, reduce.Sum, n, 0, 4*teamCount)
 	return calls, errors.Join(err, m.each(func(i int) error {
 		wrong, first, err := m.gpus[i].Check(m.bufs[i].Out, want, 4)
 		if wrong > 0 {
-			err = fmt.Errorf("rank %d: %d wrong elements, the first %d", i, wrong, first)
+			err = fmt.Errorf("rank %d: %d %w, the first %d", i, wrong, errWrongElements, first)
 		}
 		return err
 	}))
@@ -131,23 +151,69 @@ func counted(err error) int {
 	return 0
 }
 
-// The fake driver exposes a missing wait: its streams and graphs keep only declared dependencies.
+// The fake driver exposes a missing wait: its streams and graphs keep only declared dependencies. On streams, the test
+// chooses the order, so every run is wrong. In a graph the fake chooses, and some orders give the right result.
 func TestMissingWaitIsFound(t *testing.T) {
-	for _, recordings := range []int{0, 1} {
-		for _, skipping := range [][]int{{0, 1, 2}, {1}} {
-			t.Run(fmt.Sprintf("%d recordings, ranks %v", recordings, skipping), func(t *testing.T) {
-				if !onFake(t, "FAKECUDA_DEVICES=3", "FAKECUDA_LAZY=1") {
-					return
+	const turns = 8
+	for _, c := range []struct {
+		recordings            int
+		skipping              []int
+		leastWrong, mostWrong int // runs
+	}{
+		{0, nil, 0, 0},
+		{0, []int{1}, turns, turns},
+		{0, []int{0, 1, 2}, turns, turns},
+		{1, nil, 0, 0},
+		{1, []int{1}, 1, turns},
+		{1, []int{0, 1, 2}, 1, turns},
+	} {
+		t.Run(fmt.Sprintf("%d recordings, ranks %v", c.recordings, c.skipping), func(t *testing.T) {
+			if !onFake(t, "FAKECUDA_DEVICES=3", "FAKECUDA_LAZY=1") {
+				return
+			}
+			m, wrong := newTeam(t, 3, c.recordings, c.skipping...), 0
+			for turn := range turns {
+				if err := m.runFirst(turn, 1); errors.Is(err, errWrongElements) {
+					wrong++
+				} else {
+					ok(t, err)
 				}
-				m := newTeam(t, 3, recordings, skipping...)
-				for turn := range 8 {
-					if _, err := m.run(turn); err != nil {
-						return
-					}
-				}
-				t.Error("ranks that do not wait for others were right 8 times")
-			})
-		}
+			}
+			if wrong < c.leastWrong || wrong > c.mostWrong {
+				t.Errorf("%d of %d runs were wrong, want %d to %d", wrong, turns, c.leastWrong, c.mostWrong)
+			}
+		})
+	}
+}
+
+// The fake driver runs independent nodes of a graph in varying order: of three copies to one place, each can be the last.
+func TestGraphOrderVaries(t *testing.T) {
+	if !onFake(t, "FAKECUDA_DEVICES=1", "FAKECUDA_LAZY=1") {
+		return
+	}
+	ranks := rankStores(t, 3, true)
+	lead := ranks[0].RankContext
+	cells := memory(t, lead.s, []byte{0, 1, 2, 0xff})
+	target := cells.Span(3, 1)
+	for _, r := range ranks {
+		ok(t, r.Record(lead))
+	}
+	for i, r := range ranks {
+		source := cells.Span(int64(i), 1)
+		ok(t, r.Pass([]unsafe.Pointer{unsafe.Pointer(&target[0])}, []unsafe.Pointer{unsafe.Pointer(&source[0])}, 1, nil, 0))
+	}
+	ok(t, errors.Join(ranks[1].Kept(), ranks[2].Kept()))
+	graph, err := lead.Recording()
+	ok(t, err)
+	var wasLast [3]int
+	for range 64 {
+		last := make([]byte, 1)
+		ok(t, errors.Join(graph.Replay(), lead.Get(last, target)))
+		wasLast[last[0]]++
+	}
+	ok(t, graph.Close())
+	if slices.Contains(wasLast[:], 0) {
+		t.Errorf("the copies were last %v times", wasLast)
 	}
 }
 

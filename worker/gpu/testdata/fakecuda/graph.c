@@ -154,24 +154,25 @@ CUresult cuGraphLaunch(CUgraphExec x, CUstream s) {
   return r;
 }
 
-// play does the nodes in some order that only what is declared decides: of those
-// that may go, the last that was queued, or any.
+// fake_play runs the nodes in an order that keeps only the declared dependencies. With FAKECUDA_LAZY, launches alternate
+// between two choices among the ready nodes: the one that was queued last, and a random one.
 void fake_play(void *arg) {
   CUgraph g = arg;
-  static unsigned seed;
-  int lazy = fake_env("FAKECUDA_LAZY", 0);
+  static unsigned played;
+  unsigned seed = __atomic_fetch_add(&played, 1, __ATOMIC_RELAXED);
+  int lazy = fake_env("FAKECUDA_LAZY", 0), last_first = seed % 2 == 0;
   char *done = calloc(1, NODES);
   for (int left = g->n; left; left--) {
-    int pick = -1, n = 0;
+    int pick = -1, ready = 0;
     for (int i = 0; i < g->n; i++) {
       int may = !done[i];
       for (int j = 0; j < i && may; j++) may = done[j] || !has(&g->node[i].before, j);
-      if (may && (pick < 0 || (lazy && (seed % 2 || rand_r(&seed) % ++n == 0)))) pick = i;
+      if (!may) continue;
+      if (++ready == 1 || (lazy && (last_first || rand_r(&seed) % ready == 0))) pick = i;
     }
     fake_do(&g->node[pick].t);
     done[pick] = 1;
   }
-  seed++;
   free(done);
   release(g);
 }
