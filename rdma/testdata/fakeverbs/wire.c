@@ -78,13 +78,14 @@ static int find(struct qp *q) {
 #endif
 
 // Waits until the port would have carried n bytes, so that the wire sets the pace and not the load on the
-// CPUs. The thread catches up on time in which it did not run, up to 20 ms.
+// CPUs. The thread catches up on time in which it did not run, up to 20 ms. It yields while it waits, because
+// the workers of all fake machines may be pinned to the same CPU.
 static void carry(struct qp *q, uint64_t since, uint64_t n) {
   static double gbps = -1;
   if (gbps < 0) gbps = getenv("FAKEVERBS_GBPS") ? atof(getenv("FAKEVERBS_GBPS")) : GBPS;
   if (gbps == 0 || fake_model) return;
   if (q->carried + 20000000 < since) q->carried = since;
-  for (q->carried += n / gbps; now() < q->carried;) {}
+  for (q->carried += n / gbps; now() < q->carried;) sched_yield();
 }
 
 // Adds 1 to a port's symbol errors. The file is replaced, so that a reader never sees it empty.
