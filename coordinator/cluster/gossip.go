@@ -112,7 +112,7 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 	cfg.Keyring = g.keyring
 	g.meta.Store(&text)
 	cfg.Delegate, cfg.Events, cfg.Merge = g, g, g
-	cfg.Logger = log.New(&logFilter{log: o.Log, name: g.host, last: map[string]time.Time{}}, "", 0)
+	cfg.Logger = log.New(&logFilter{running: g.running, log: o.Log, name: g.host, last: map[string]time.Time{}}, "", 0)
 	if o.adjust != nil {
 		o.adjust(cfg)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -295,12 +296,11 @@ func TestLogFilter(t *testing.T) {
 	const id = "b261be0102030405060708090a0b0c0d"
 	var b strings.Builder
 	host := func(s string) string { return map[string]string{id: "node7"}[s] }
-	w := &logFilter{log: slog.New(slog.NewTextHandler(&b, nil)), name: host, last: map[string]time.Time{}}
+	w := &logFilter{running: t.Context(), log: slog.New(slog.NewTextHandler(&b, nil)), name: host, last: map[string]time.Time{}}
 	for _, line := range []string{
 		"[DEBUG] memberlist: Stream connection from=1", "[WARN] memberlist: Refuting a suspect message (from: " + id + ")",
 		"[WARN] memberlist: Was able to connect to " + id + " over TCP but UDP probes failed, network may be misconfigured",
 		"[WARN] memberlist: Was able to connect to b over TCP but UDP probes failed",
-		"[ERR] memberlist: Failed x: use of closed network connection",
 		"[ERR] memberlist: Push/Pull with " + strings.Repeat("f", 32) + " failed: EOF", "[ERR] memberlist: Failed to \x1b[31m decode\n",
 	} {
 		if n, err := w.Write([]byte(line)); n != len(line) || err != nil {
@@ -314,8 +314,29 @@ func TestLogFilter(t *testing.T) {
 		}
 	}
 	if strings.Count(got, "level=WARN") != 3 || strings.Contains(got, "Refuting") || strings.Contains(got, "Stream") ||
-		memberID.MatchString(got) || strings.Contains(got, "closed") {
+		memberID.MatchString(got) {
 		t.Errorf("log:\n%s", got)
+	}
+}
+
+// memberlist's goroutines outlive Leave, and what they report then is caused by the closed ports.
+func TestNoWarningAfterLeave(t *testing.T) {
+	var logged strings.Builder
+	var memberlistLog *log.Logger
+	g, err := StartGossip(GossipOptions{Secret: newSecret(t), Bind: loopback, Log: slog.New(slog.NewTextHandler(&logged, nil)),
+		Self:   Member{Host: "a", Role: RoleRun, Data: DataAddr{"lo", loopback.Addr()}},
+		adjust: func(c *memberlist.Config) { memberlistLog = c.Logger }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	memberlistLog.Print("[ERR] memberlist: Push/Pull with b failed: EOF")
+	if err := g.Leave(); err != nil {
+		t.Fatal(err)
+	}
+	memberlistLog.Print("[WARN] memberlist: Was able to connect to b over TCP but UDP probes failed, network may be misconfigured")
+	memberlistLog.Print("[ERR] memberlist: Failed to send ping: use of closed network connection")
+	if got := logged.String(); strings.Count(got, "level=WARN") != 1 || !strings.Contains(got, "Push/Pull") {
+		t.Errorf("want only the warning from before Leave:\n%s", got)
 	}
 }
 

@@ -106,12 +106,14 @@ func (*Gossip) GetBroadcasts(_, _ int) [][]byte { return nil }
 //   - Messages with the same first words are forwarded once per minute; they repeat every second while their cause
 //     lasts.
 //   - Those that need no action, such as a refuted suspicion or a dropped packet, are logged at debug level.
-//   - Sends after Leave are dropped.
+//   - All are dropped once this member leaves. A probe that is under way finds the UDP port closed, and memberlist
+//     would blame the network.
 type logFilter struct {
-	log  *slog.Logger
-	name func(id string) string // returns a member's host name, or ""
-	mu   sync.Mutex
-	last map[string]time.Time // by first words; memberlist has about fifty messages
+	running context.Context // ends when this member leaves
+	log     *slog.Logger
+	name    func(id string) string // returns a member's host name, or ""
+	mu      sync.Mutex
+	last    map[string]time.Time // by first words; memberlist has about fifty messages
 }
 
 // harmlessWarning matches the warnings that need no action.
@@ -124,7 +126,7 @@ var memberID = regexp.MustCompile(`\b[0-9a-f]{32}\b`)
 func (w *logFilter) Write(line []byte) (int, error) {
 	for _, level := range []string{"[WARN] memberlist: ", "[ERR] memberlist: "} {
 		_, msg, ok := strings.Cut(string(line), level)
-		if !ok || strings.Contains(msg, net.ErrClosed.Error()) || !w.isFirstInMinute(msg) {
+		if !ok || w.running.Err() != nil || !w.isFirstInMinute(msg) {
 			continue
 		}
 		at := slog.LevelWarn
