@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"busbw/reports/hosttest"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -50,7 +48,7 @@ func startWorkers(t *testing.T, built, network string, flags []string, ms ...*Ma
 		if err := m.Write(dir, built); err != nil {
 			t.Fatal(err)
 		}
-		at := freeAddress(t)
+		at := hosttest.FreeAddress(t)
 		args := []string{built + "/busbw", "worker", "--secret-file", key, "--bind", at, "--name", m.Host}
 		if len(m.gpus) != 1 {
 			args = append(args, "--ranks", "2")
@@ -96,21 +94,6 @@ func (w *worker) start(t *testing.T) {
 			t.Logf("worker of %s: %s", w.Host, &errs)
 		}
 	})
-}
-
-// freeAddress returns an unused loopback address. Its port is below the ephemeral range, so that no connection
-// takes it before the worker does.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	for range 100 {
-		at := fmt.Sprintf("127.0.0.1:%d", 10000+rand.IntN(20000))
-		if l, err := net.Listen("tcp", at); err == nil {
-			l.Close()
-			return at
-		}
-	}
-	t.Fatal("no port is free on 127.0.0.1")
-	return ""
 }
 
 // beforeTimeout returns a context that ends shortly before the test binary times out. A command that hangs then fails

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"busbw/reports/hosttest"
 	"busbw/reports/skiptest"
 )
 
@@ -25,7 +26,7 @@ func TestDashboard(t *testing.T) {
 	}
 	m := New(platform("hgx-h100"), 1)
 	m.NVML = append(m.NVML, linksDown(3, 7, 7)) // so that there is a finding to show
-	metrics := freeAddress(t)
+	metrics := hosttest.FreeAddress(t)
 	join := startWith(t, []string{"--metrics", metrics}, m)
 	dir := t.TempDir()
 	for _, args := range [][]string{
@@ -36,7 +37,7 @@ func TestDashboard(t *testing.T) {
 			t.Fatalf("%v: exit %d\n%s%s", args, code, out, errs)
 		}
 	}
-	at := freeAddress(t)
+	at := hosttest.FreeAddress(t)
 	config := fmt.Sprintf("global: {scrape_interval: 1s}\nscrape_configs: [{job_name: busbw, static_configs: [{targets: [%q]}]}]\n", metrics)
 	if err := os.WriteFile(filepath.Join(dir, "prometheus.yml"), []byte(config), 0o600); err != nil {
 		t.Fatal(err)

@@ -146,7 +146,7 @@ func TestAcceptWaitsForItsFirstWorker(t *testing.T) {
 		t.Skip("waits 11 s")
 	}
 	t.Parallel()
-	key, seed := filepath.Join(t.TempDir(), "key"), freePort(t)
+	key, seed := filepath.Join(t.TempDir(), "key"), hosttest.FreeAddress(t)
 	if err := os.WriteFile(key, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -10,13 +10,14 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/hosttest"
 )
 
 // Two tasks of a step with the same command form one cluster, and both exit with it. Without a secret neither
 // starts, because two separate clusters would look like one.
 func TestUnderSlurm(t *testing.T) {
 	t.Parallel()
-	_, port, _ := strings.Cut(freePort(t), ":")
+	_, port, _ := strings.Cut(hosttest.FreeAddress(t), ":")
 	at := "127.0.0.1:" + port
 	task := func(procid, bind string, args ...string) (*exec.Cmd, *bytes.Buffer, *bytes.Buffer) {
 		cmd, out, errs := clitest.Command(t, append([]string{"run", "--bind", bind, "--sizes", "1K", "-n", "5", "--op", "all_reduce", "--scope", "cross", "--output", "r.jsonl"}, args...)...)

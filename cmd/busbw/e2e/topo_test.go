@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -116,7 +115,7 @@ func TestTopoOfMembers(t *testing.T) {
 	if err := os.Chmod(key, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	at := freePort(t)
+	at := hosttest.FreeAddress(t)
 	start := func(name, lib string, args ...string) {
 		cmd, _, errs := clitest.Command(t, append([]string{"worker", "--secret-file", key, "--name", name, "--ranks", "1"}, args...)...)
 		cmd.Env = append(cmd.Env, "LD_LIBRARY_PATH="+lib)
@@ -159,16 +158,6 @@ func TestTopoOfMembers(t *testing.T) {
 		!strings.Contains(weak.Odd[0], "GPU3 has 16 NVLinks up") || len(r.Odd) != 1 || !strings.Contains(r.Odd[0], "16 on weak") {
 		t.Errorf("exit %d, odd %q, across the nodes %q", clitest.ExitCode(err), weak.Odd, r.Odd)
 	}
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 func TestTopoFromFolder(t *testing.T) {
