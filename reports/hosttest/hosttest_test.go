@@ -1,6 +1,7 @@
 package hosttest
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -67,7 +68,8 @@ func TestIsolate(t *testing.T) {
 func TestNothingRunsUnlessIsolated(t *testing.T) {
 	command := []string{"../../.ci/count-skips", os.Args[0], "-test.v", "-test.run=^TestIsolate$"}
 	tooLong := directoryVariable + "=/" + strings.Repeat("x", 5000)
-	const ownTests = `\nskipped 6 tests: namespaces .* \(6\)\n` // those of this file
+	names, _ := run([]string{os.Args[0], "-test.list=^Test"})
+	ownTests := fmt.Sprintf(`\nskipped %[1]d tests: namespaces .* \(%[1]d\)\n`, len(strings.Fields(names)))
 	lastLine := regexp.MustCompile(ownTests + `The busbw program was NOT TESTED: namespaces .* sysctl .* --cap-add .*\n$`)
 	if out, code := run(command, tooLong, "CI="); code != 0 || strings.Contains(out, "=== RUN") || !lastLine.MatchString(out) {
 		t.Errorf("exit code %d:\n%s", code, out)
