@@ -56,11 +56,22 @@ func Main(m *testing.M, buildFlags ...string) int {
 // Binary returns the path of the program under test.
 func Binary() string { return os.Getenv(binaryVariable) }
 
-// Command prepares busbw to run in an empty directory.
+// Command prepares busbw to run in an empty directory. It is killed after 8 minutes, before go test times out.
 func Command(t *testing.T, args ...string) (cmd *exec.Cmd, stdout, stderr *bytes.Buffer) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
+	return command(ctx, t, args)
+}
+
+// Service is like Command, for a process that must last as long as the test, such as a worker.
+func Service(t *testing.T, args ...string) (cmd *exec.Cmd, stdout, stderr *bytes.Buffer) {
+	t.Helper()
+	return command(t.Context(), t, args)
+}
+
+func command(ctx context.Context, t *testing.T, args []string) (cmd *exec.Cmd, stdout, stderr *bytes.Buffer) {
+	t.Helper()
 	cmd = exec.CommandContext(ctx, Binary(), args...)
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "NO_COLOR=1")

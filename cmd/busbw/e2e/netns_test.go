@@ -160,7 +160,8 @@ func (f *fabric) workers(t *testing.T, ranks int) (join []string) {
 func (f *fabric) worker(t *testing.T, i, ranks int, secret string) *os.Process {
 	t.Helper()
 	errs := &launch.Tail{}
-	cmd, _, _ := clitest.Command(t, "worker", "--secret-file", secret, "--bind", f.addr(i)+":7946", "--ranks", fmt.Sprint(ranks), "--name", fmt.Sprintf("n%d", i))
+	cmd, _, _ := clitest.Service(t, "worker", "--secret-file", secret, "--bind", f.addr(i)+":7946",
+		"--ranks", fmt.Sprint(ranks), "--name", fmt.Sprintf("n%d", i))
 	if cmd.Stderr = errs; i > 0 {
 		cmd.Args = append(cmd.Args, "--join", f.addr(0))
 	}
