@@ -59,6 +59,19 @@ func peakLevel(tests []roundTest, w Direction) float64 {
 	return values[(from+len(values))/2]
 }
 
+// bestOfUnits returns the highest GB/s of each unit in the tests.
+func (t *Table) bestOfUnits(tests []roundTest) []float64 {
+	best := make([]float64, len(t.Nodes)*t.Rails*int(numSides))
+	for _, x := range tests {
+		for _, s := range x.samples {
+			for _, u := range t.units(s) {
+				best[u] = max(best[u], s.Value)
+			}
+		}
+	}
+	return best
+}
+
 // minWitnesses is the least number of pairs that must be fast alone and slow together (our choice). A link that slows one pair
 // slows the pairs that share it, too.
 const minWitnesses = 2
@@ -92,14 +105,7 @@ func (t *Table) findContention() *contention {
 	c.rate[Both] = max(peakLevel(c.tests, Both), c.alone)
 	c.rate[OneWay] = max(peakLevel(c.tests, OneWay), c.rate[Both])
 	c.slowAlone = straggler.SharedLink.Slow(c.bestAlone, c.rate[Both])
-	c.best = make([]float64, len(t.Nodes)*t.Rails*int(numSides))
-	for _, x := range c.tests {
-		for _, s := range x.samples {
-			for _, u := range t.units(s) {
-				c.best[u] = max(c.best[u], s.Value)
-			}
-		}
-	}
+	c.best = t.bestOfUnits(c.tests)
 	c.groups = c.locate()
 	if !c.slowAlone && c.noisy() {
 		return nil

@@ -28,16 +28,21 @@ type survey struct {
 
 // Survey adds the measurements by which [Judge] tells shared links from slow nodes. It measures some slow pairs
 // alone, and repeats their round. If they are slow only together, it measures each port without contention, and
-// searches for the groups that share an uplink. It returns the first error of measure.
+// searches for the groups that share an uplink. Otherwise it repeats the rounds that other load may have slowed. It
+// returns the first error of measure or Judge.
 func Survey(t *Table, l Limits, measure MeasureFunc) error {
 	if t.OneMachine || len(t.Nodes) < 2*minWitnesses {
 		return nil
 	}
 	s := &survey{t, measure, rand.New(rand.NewPCG(1, 2))} // seeded, so that a run can be repeated
+	regular := t.roundTests()
 	if err := s.loadUplinks(); err != nil {
 		return err
 	}
 	if err := s.measureWitnesses(l); err != nil {
+		return err
+	}
+	if err := s.repeatSlowRounds(regular, l); err != nil {
 		return err
 	}
 	if err := s.measurePorts(); err != nil {
@@ -124,15 +129,19 @@ func (s *survey) measureWitnesses(l Limits) error {
 	if faster < minWitnesses {
 		return nil
 	}
-	var round [][2]int
+	return s.measure(slowest.nodePairs(), Both)
+}
+
+// nodePairs returns the pairs of nodes that ran in the test.
+func (x *roundTest) nodePairs() (round [][2]int) {
 	busy := map[int]bool{}
-	for _, x := range slowest.samples {
-		if !busy[x.A] {
-			busy[x.A] = true
-			round = append(round, [2]int{x.A, x.B})
+	for _, s := range x.samples {
+		if !busy[s.A] {
+			busy[s.A] = true
+			round = append(round, [2]int{s.A, s.B})
 		}
 	}
-	return s.measure(round, Both)
+	return round
 }
 
 // measurePorts measures without contention until each port was fast once, or slow with two fast partners.
