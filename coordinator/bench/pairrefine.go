@@ -21,7 +21,7 @@ func (p *PairRounds) Refine(ctx context.Context, all []record.Result) (*pairs.Ta
 	}
 	t, r, all, err := p.settle(ctx, all)
 	if errors.Is(surveyErr, ErrBudget) && r != nil {
-		r.Notes = append(r.Notes, "the time budget ran out before shared links were examined")
+		r.Notes = append(r.Notes, "the time budget ran out before slow rounds and shared links were examined")
 	} else {
 		err = cmp.Or(surveyErr, err)
 	}

@@ -8,7 +8,7 @@ import (
 	"busbw/reports/straggler"
 )
 
-// maxRepeatedRounds bounds the rounds of each Direction that are repeated (our choice). Slow uplinks can slow every round.
+// maxRepeatedRounds bounds the rounds that are repeated (our choice). Slow uplinks can slow every round.
 const maxRepeatedRounds = 4
 
 // slowRound is a round in which most pairs were slow.
@@ -20,35 +20,36 @@ type slowRound struct {
 // repeatSlowRounds measures the rounds again in which most pairs were slow, if a part would be flagged. A burst of other load
 // slows a whole round, and a node with few good partners can fail by that. The pairs run together again, because
 // tests of single pairs would also clear the ports that are slow only under load.
-func (s *survey) repeatSlowRounds(regular []roundTest, l Limits) error {
-	for _, w := range directions() {
-		rounds := s.t.slowRounds(regular, w)
-		if len(rounds) == 0 || s.t.findContention() != nil {
-			continue
-		}
-		if r, err := Judge(s.t, l); err != nil || !r.Found() {
+//
+// It repeats only unidirectional tests: a second slow bidirectional one would count as evidence of a shared link.
+func (s *survey) repeatSlowRounds(l Limits) error {
+	rounds := s.t.slowRounds()
+	if len(rounds) == 0 || s.t.findContention() != nil {
+		return nil
+	}
+	if r, err := Judge(s.t, l); err != nil || !r.Found() {
+		return err
+	}
+	for _, round := range rounds[:min(len(rounds), maxRepeatedRounds)] {
+		if err := s.measure(round.pairs, OneWay); err != nil {
 			return err
-		}
-		for _, round := range rounds[:min(len(rounds), maxRepeatedRounds)] {
-			if err := s.measure(round.pairs, w); err != nil {
-				return err
-			}
 		}
 	}
 	return nil
 }
 
-// slowRounds returns the rounds of direction w in which most pairs were slow, those with the largest share first. It leaves out
+// slowRounds returns the unidirectional rounds in which most pairs were slow, those with the largest share first. It leaves out
 // the rounds that slow ports explain.
-func (t *Table) slowRounds(tests []roundTest, w Direction) (rounds []slowRound) {
-	peak, best := peakLevel(tests, w), t.bestOfUnits(tests)
+func (t *Table) slowRounds() (rounds []slowRound) {
+	tests := t.roundTests()
+	peak, best := peakLevel(tests, OneWay), t.bestOfUnits(tests)
 	isSlow := func(s Sample) bool { return straggler.PairBandwidth.Slow(s.Value, peak) }
 	isBelowItsPorts := func(s Sample) bool {
 		u := t.units(s)
 		return straggler.PairBandwidth.Slow(s.Value, min(best[u[0]], best[u[1]]))
 	}
 	for _, x := range tests {
-		if x.direction != w || x.pairs < minWitnesses {
+		if x.direction != OneWay || x.pairs < minWitnesses {
 			continue
 		}
 		slow, unexplained := sliceutil.Count(x.samples, isSlow), sliceutil.Count(x.samples, isBelowItsPorts)

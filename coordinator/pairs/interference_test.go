@@ -143,25 +143,24 @@ func TestBursts(t *testing.T) {
 }
 
 func TestWhichRoundsAreRepeated(t *testing.T) {
-	const fast = "0-1=100 2-3=100 4-5=100; 0-2=100 1-4=100 3-5=100;"
+	const fast = "0>1=100 2>3=100 4>5=100; 1>0=100 3>2=100 5>4=100; 0>2=100 1>4=100 3>5=100; 2>0=100 4>1=100 5>3=100;"
 	a, b := [][2]int{{0, 3}, {1, 5}, {2, 4}}, [][2]int{{0, 4}, {1, 3}}
 	for name, c := range map[string]struct {
 		samples string
 		want    [][][2]int
 	}{
-		"most pairs are slow":     {fast + "0-3=50 1-5=94.9 2-4=100", [][][2]int{a}},
-		"one pair is slow":        {fast + "0-3=50 1-5=95.1 2-4=100", nil},
-		"half are slow":           {fast + "0-3=50 1-5=100", nil},
-		"a pair ran alone":        {fast + "0-3=50", nil},
-		"nothing is flagged":      {fast + "0-3=93 1-5=93 2-4=100", nil},
-		"the largest share first": {fast + fast + "0-3=50 1-5=50 2-4=100; 0-4=70 1-3=70", [][][2]int{b, a}},
-		"slow ports explain it":   {"0-1=50 2-3=100 4-5=100; 0-2=50 1-4=50 3-5=100; 0-3=50 1-5=50 2-4=100", nil},
-		"both directions once": {
-			"0>1=100 2>3=100 4>5=100; 1>0=100 3>2=100 5>4=100; 0>2=100 1>4=100 3>5=100; 2>0=100 4>1=100 5>3=100;" +
-				"0>3=50 1>5=50 2>4=100; 3>0=50 5>1=50 4>2=100", [][][2]int{a}},
+		"most pairs are slow":     {fast + "0>3=50 1>5=94.9 2>4=100", [][][2]int{a}},
+		"one pair is slow":        {fast + "0>3=50 1>5=95.1 2>4=100", nil},
+		"half are slow":           {fast + "0>3=50 1>5=100", nil},
+		"a pair ran alone":        {fast + "0>3=50", nil},
+		"nothing is flagged":      {fast + "0>3=93 1>5=93 2>4=100", nil},
+		"the largest share first": {fast + "0>3=50 1>5=50 2>4=100; 0>4=70 1>3=70", [][][2]int{b, a}},
+		"forward and reverse":     {fast + "0>3=50 1>5=50 2>4=100; 3>0=50 5>1=50 4>2=100", [][][2]int{a}},
+		"slow ports explain it":   {"0>2=50 1>3=50 4>5=100; 0>3=50 1>2=50 5>4=100; 4>2=100 5>3=100 6>7=100; 2>0=100 3>1=100", nil},
+		"bidirectional":           {fast + "0-1=100 2-3=100 4-5=100; 0-2=100 1-4=100 3-5=100; 0-3=50 1-5=50 2-4=100", nil},
 	} {
 		s := newRecordedSurvey(0, tableOf(c.samples))
-		if err := s.repeatSlowRounds(s.t.roundTests(), Limits{}); err != nil || !slices.EqualFunc(s.rounds, c.want, slices.Equal) {
+		if err := s.repeatSlowRounds(Limits{}); err != nil || !slices.EqualFunc(s.rounds, c.want, slices.Equal) {
 			t.Errorf("%s: repeated %v, error %v; want %v", name, s.rounds, err, c.want)
 		}
 	}
@@ -172,13 +171,30 @@ func TestRepeatedRoundsAreBounded(t *testing.T) {
 	f := newFake(1, 16, 1, 0)
 	f.groups([]int{4, 4, 4, 4}, 0.5)
 	s := newRecordedSurvey(0, f.measured(0))
-	err := s.repeatSlowRounds(s.t.roundTests(), f.limit)
-	if want := []string{"8>", "8>", "8>", "8>", "8-", "8-", "8-", "8-"}; err != nil || !slices.Equal(s.tests, want) {
+	err := s.repeatSlowRounds(f.limit)
+	if want := []string{"8>", "8>", "8>", "8>"}; err != nil || !slices.Equal(s.tests, want) {
 		t.Errorf("repeated %v, error %v; want %v", s.tests, err, want)
 	}
 	lost := errors.New("lost a node")
 	s.measure = func([][2]int, Direction) error { return lost }
-	if err := s.repeatSlowRounds(s.t.roundTests(), f.limit); !errors.Is(err, lost) {
+	if err := s.repeatSlowRounds(f.limit); !errors.Is(err, lost) {
 		t.Errorf("error %v; want that of the measurement", err)
+	}
+}
+
+// The slow rounds of an oversubscribed fabric do not count against its nodes, so a repeat would only take time.
+func TestSharedLinksNeedNoRepeats(t *testing.T) {
+	f, limits := newLeafFabric(1, 9, 1, 3, 3, false), Limits{GBps: 45, Oversubscription: 1}
+	for _, round := range Rounds(9, 0) {
+		if err := errors.Join(f.measure(round, OneWay), f.measure(round, Both)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := Survey(f.table, limits, f.measure); err != nil {
+		t.Fatal(err)
+	}
+	s := newRecordedSurvey(0, f.table)
+	if err := s.repeatSlowRounds(limits); err != nil || len(s.rounds) > 0 {
+		t.Errorf("repeated %v, error %v; want no round", s.rounds, err)
 	}
 }

@@ -35,14 +35,13 @@ func Survey(t *Table, l Limits, measure MeasureFunc) error {
 		return nil
 	}
 	s := &survey{t, measure, rand.New(rand.NewPCG(1, 2))} // seeded, so that a run can be repeated
-	regular := t.roundTests()
 	if err := s.loadUplinks(); err != nil {
 		return err
 	}
 	if err := s.measureWitnesses(l); err != nil {
 		return err
 	}
-	if err := s.repeatSlowRounds(regular, l); err != nil {
+	if err := s.repeatSlowRounds(l); err != nil {
 		return err
 	}
 	if err := s.measurePorts(); err != nil {
