@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"busbw/collectives/transport"
+	"busbw/reports/hosttest"
 )
 
 func listen(t *testing.T, token byte, ranks []int, cfg Config) *Listener {
@@ -38,8 +39,7 @@ func timeLimit(d time.Duration) time.Duration {
 // Connection errors name both ranks, the address and the reason.
 func TestConnectFails(t *testing.T) {
 	soon := Config{Timeout: time.Second}
-	slow := listen(t, 1, []int{9}, soon) // closed below, so that connections are refused
-	slow.ln.Close()
+	unused := netip.MustParseAddrPort(hosttest.FreeAddress(t))
 	mute, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -67,7 +67,7 @@ func TestConnectFails(t *testing.T) {
 		want string
 	}{
 		"lower never dials":  {Peer{0, anyPort}, "the peer did not connect to 127.0.0.1:"},
-		"connection refused": {Peer{9, slow.Addr()}, "nothing is listening at that address"},
+		"connection refused": {Peer{9, unused}, "nothing is listening at that address"},
 		"never answers":      {Peer{9, mute.Addr().(*net.TCPAddr).AddrPort()}, "no reply to the handshake"},
 		"another program":    {Peer{9, web.Addr().(*net.TCPAddr).AddrPort()}, "the program at that address is not busbw"},
 		"another run":        {Peer{9, listen(t, 2, []int{9}, soon).Addr()}, "it belongs to another run"},
