@@ -36,6 +36,8 @@ type (
 	Verbs          = record.Verbs
 	NVLinkUsage    = record.NVLinkUsage
 	Waits          = record.Waits
+	Cost           = record.Cost
+	MemoryUse      = record.MemoryUse
 	RankWaits      = record.RankWaits
 	Counter        = record.Counter
 	Reading        = record.Reading

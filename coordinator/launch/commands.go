@@ -409,6 +409,8 @@ type PortsReply struct {
 	Effective map[string]string `json:"effective,omitempty"`
 	// Sockets describes the interfaces that carried NCCL's channels. It is zero unless the rate of each is known.
 	Sockets Interfaces `json:"sockets,omitzero"`
+	// Cost is that of NCCL on the node's worst rank. It is absent if all ranks are idle.
+	Cost *record.Cost `json:"cost,omitempty"`
 	// LinkBytes is what GPU ranks sent without peer access since the mark; StagedBytes of them went through host memory.
 	LinkBytes   uint64 `json:"link_bytes,omitempty"`
 	StagedBytes uint64 `json:"staged_bytes,omitempty"`

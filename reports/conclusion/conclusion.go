@@ -28,6 +28,7 @@ type Conclusion struct {
 
 	Faster   string `json:"faster,omitempty"`     // runs of several algorithms: which is faster at which sizes
 	Advice   string `json:"advice,omitempty"`     // sweeps: what to set, and why
+	Cost     string `json:"cost,omitempty"`       // sweeps and comparisons: GPU memory, start-up time and channels
 	Unjudged string `json:"not_judged,omitempty"` // what the command was asked to judge, and did not
 
 	Found      bool `json:"found,omitempty"`      // something is slow or gone; that is a failure, even if the verdict is Warn
@@ -88,6 +89,7 @@ const (
 	SpeedLabel      = "speed"
 	FasterLabel     = "faster"
 	AdviceLabel     = "advice"
+	CostLabel       = "cost"
 	LimitLabel      = "limit"
 	FindingsLabel   = "findings"
 	ChangeLabel     = "change"
@@ -112,6 +114,7 @@ func (c *Conclusion) Rows() [][2]string {
 	add(AdviceLabel, c.Advice)
 	add(SpeedLabel, c.Speed)
 	add(FasterLabel, c.Faster)
+	add(CostLabel, c.Cost)
 	add(LimitLabel, c.Limit)
 	add(FindingsLabel, c.Behind)
 	add(ChangeLabel, c.Change)
@@ -123,7 +126,7 @@ func (c *Conclusion) Rows() [][2]string {
 
 // HasParts reports whether the row with this label is shown as its SpeedLines.
 func HasParts(label string) bool {
-	return label == SpeedLabel || label == FasterLabel || label == AdviceLabel
+	return label == SpeedLabel || label == FasterLabel || label == AdviceLabel || label == CostLabel
 }
 
 // SpeedLines returns the parts of the speed line: one for each operation, and one for each threshold.

@@ -93,6 +93,7 @@ type Result struct {
 	// host memory at either end. 0 over queue pairs is GPUDirect RDMA. Absent: no such bytes, or not counted.
 	Staged   *float64     `json:"staged,omitempty"`
 	Waits    *Waits       `json:"waits,omitempty"`    // absent in host memory and on NCCL
+	Cost     Cost         `json:"cost,omitzero"`      // only on NCCL
 	NVLink   *NVLinkUsage `json:"nvlink,omitempty"`   // absent if no GPU has counters
 	Counters []Counter    `json:"counters,omitempty"` // hardware counters that changed during the measurement
 	Readings []Reading    `json:"readings,omitempty"` // sensors and counters of the nodes, in a repeated measurement
@@ -351,7 +352,7 @@ func (r *Result) Check() error {
 			return fmt.Errorf("rank_mean[%d] is %g: expected a time", i, s)
 		}
 	}
-	return cmp.Or(r.checkSplit(), r.checkNodeIndices(), r.Waits.check())
+	return cmp.Or(r.checkSplit(), r.checkNodeIndices(), r.Waits.check(), r.Cost.Check())
 }
 
 // checkNodeIndices checks that blocks and port faults refer to hosts of the result.
