@@ -394,7 +394,7 @@ func TestRegistrationIsAnEffect(t *testing.T) {
 func TestConcludeCompare(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	quick := map[int64]float64{1 << 10: 1, 1 << 20: 1, 64 << 20: 1.5}
-	want := map[int]string{10: "large messages +22.3 % (faster); quick is faster for large messages", 2: "at 64 MiB (+53.1 %)"}
+	want := map[int]string{10: "+22.3 % from 1 MiB to 64 MiB (faster); quick is faster at 64 MiB", 2: "at 64 MiB (+53.1 %)"}
 	for _, launches := range []int{10, 2} { // in a fixed order, because they share r
 		c := mustCompare(t, []Side{{"base", trial(r, "base", launches, nil, "1").Results},
 			{"quick", trial(r, "quick", launches, quick, "8").Results}}, CompareOptions{Margin: 0.02})

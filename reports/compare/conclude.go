@@ -8,6 +8,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -84,11 +85,8 @@ func (c *Comparison) failedCells(side int) (failed []*Cell) {
 
 func (c *Comparison) label(side int) string { return textfmt.Sanitize(c.Sides[side].Label, 100) }
 
-// A conclusion describes up to maxVariants variants, apart from the fastest, and notes the noise of up to maxNoiseNotes.
-const (
-	maxVariants   = 6
-	maxNoiseNotes = 2
-)
+// maxNoiseNotes is the number of variants whose noise a conclusion notes.
+const maxNoiseNotes = 2
 
 // outcomes returns the outcome of each variant. The one whose bandwidth changed most comes first.
 func (c *Comparison) outcomes() (all []outcome) {
@@ -99,29 +97,26 @@ func (c *Comparison) outcomes() (all []outcome) {
 	return all
 }
 
-// speedText describes the first variant, names the fastest sides, and then describes the others more briefly.
+// speedText describes a single variant in full, and ranks several.
 func (c *Comparison) speedText(all []outcome) string {
-	var lines []string
-	leads, omitted := c.leads(all), 0
-	for i, o := range all {
-		isFastest := slices.ContainsFunc(leads, func(l lead) bool { return slices.Contains(l.sides, o.side) })
-		switch {
-		case i >= maxVariants && !isFastest:
-			omitted++
-		case o.sizes == 0:
-			lines = append(lines, c.absentText(o.side))
-		case c.hasJob:
-			lines = append(lines, c.jobText(o))
-		case i == 0:
-			lines = append(c.headlineTexts(o, ""), c.summaryText(o), c.gainText(o))
-			lines = append(append(lines, c.rangeTexts(o)...), c.leadsText(leads))
-		default:
-			lines = append(lines, joinPhrases(append(c.headlineTexts(o, c.tableOf(all[0].headline)), c.summaryText(o))...))
-			lines = append(lines, c.rangeTexts(o)...)
-		}
+	switch {
+	case c.hasJob || len(all) == 0:
+		return joinClauses(sliceutil.Map(all, func(o outcome) string {
+			if o.sizes == 0 {
+				return c.absentText(o.side)
+			}
+			return c.jobText(o)
+		})...)
+	case len(all) > 1:
+		return joinClauses(c.rankingTexts(all)...)
+	case all[0].sizes == 0:
+		return c.absentText(all[0].side)
 	}
-	if omitted > 0 {
-		lines = append(lines, textfmt.Count(omitted, "more variant")+", in the tables")
+	o := all[0]
+	lines := append(c.headlineTexts(o, ""), c.summaryText(o), c.gainText(o))
+	lines = append(lines, c.rangeTexts(o)...)
+	if t := c.contest(all); t.curves != nil {
+		lines = append(lines, c.leadsText(c.leads(t.curves[0], t.variants)))
 	}
 	return joinClauses(lines...)
 }

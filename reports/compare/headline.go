@@ -42,6 +42,16 @@ func (f figure) gain(side int) float64 {
 	return mine/base - 1
 }
 
+// changeText returns the change of a side's value, such as "+1.0 %, not significant".
+func (f figure) changeText(side int) string {
+	mine, base := f.values(side)
+	text := changeText(mine/base - 1)
+	if f.row.Cells[side].isInsignificant() {
+		text += ", not significant"
+	}
+	return text
+}
+
 // weight orders figures by how much a side changed them. It is negative for a change that was tested and is not significant.
 func (f figure) weight(side int) float64 {
 	size := magnitude(f.gain(side))
@@ -148,11 +158,7 @@ func (c *Comparison) headlineTexts(o outcome, named string) (texts []string) {
 		if f.latency {
 			text = fmt.Sprintf("latency %s against %s", textfmt.Time(mine), textfmt.Time(base))
 		}
-		change := changeText(mine/base - 1)
-		if f.row.Cells[side].isInsignificant() {
-			change += ", not significant"
-		}
-		text += fmt.Sprintf(" at %s (%s)", f.row.size(), change)
+		text += fmt.Sprintf(" at %s (%s)", f.row.size(), f.changeText(side))
 		if table := c.inTable(f.row); table != named {
 			text, named = text+table, table
 		}

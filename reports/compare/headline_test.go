@@ -39,60 +39,60 @@ func TestKnownHeadlines(t *testing.T) {
 		"half the bandwidth, less latency": {ordinary, curveOf(unedited, 8, 40, gib, 20e3), []string{
 			"b against a: bandwidth 93.95 against 187.9 GB/s at 1 GiB (-50.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
 			"measured once, largest loss: takes twice as long at 1 GiB",
-			median + "small messages +50.0 % (faster), large messages -50.0 % (slower)",
-			"a is faster for large messages, and b for small messages"}},
+			median + "+50.0 % at 8 B (faster), -50.0 % at 1 GiB (slower)",
+			"a is faster at 1 GiB, and b at 8 B"}},
 		"a loss between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 40, 1024, 75, gib, 8e3), []string{
 			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
 			"measured once, largest loss: 20.0 % slower at 1 KiB",
-			median + "small messages +9.5 %, large messages +25.0 % (faster)",
-			"b is slower at 1 KiB (-20.0 %), and faster at 8 B (+50.0 %)", "b is faster for large messages"}},
+			median + "+9.5 % from 8 B to 1 KiB, +25.0 % at 1 GiB (faster)",
+			"b is slower at 1 KiB (-20.0 %), and faster at 8 B (+50.0 %)", "b is faster at 1 GiB"}},
 		"a gain between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 60, 1024, 40, gib, 10.5e3), []string{
 			"b against a: bandwidth 179.0 against 187.9 GB/s at 1 GiB (-4.8 %)", "latency 60.00 µs against 60.00 µs at 8 B (0.0 %)",
 			"measured once", "largest gain: 50.0 % faster at 1 KiB",
-			median + "small messages +22.5 % (faster), large messages -4.8 %",
-			"b is faster for small messages"}},
+			median + "+22.5 % from 8 B to 1 KiB (faster), -4.8 % at 1 GiB",
+			"b is faster at 1 KiB"}},
 		"size 0, and a size of one side": {append(curveOf(unedited, 0, 1, 2*gib, 20e3), ordinary...),
 			append(curveOf(unedited, 0, 9), ordinary...), []string{"b against a: bandwidth 187.9 against 187.9 GB/s at 1 GiB (0.0 %)",
 				"latency 60.00 µs against 60.00 µs at 8 B (0.0 %)", "measured once",
-				median + "small messages 0.0 %, large messages 0.0 %"}},
+				median + "0.0 % at 8 B, 0.0 % at 1 GiB"}},
 		"only size 0": {curveOf(unedited, 0, 1), curveOf(unedited, 0, 9), []string{"b has nothing to compare with a"}},
 		"one large size": {ordinary, curveOf(unedited, gib, 8e3), []string{
 			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "measured once",
-			median + "large messages +25.0 % (faster)",
-			"b is faster for large messages"}},
+			median + "+25.0 % at 1 GiB (faster)",
+			"b is faster at 1 GiB"}},
 		"one small size": {ordinary, curveOf(unedited, 8, 63), []string{
 			"b against a: latency 63.00 µs against 60.00 µs at 8 B (+5.0 %)", "measured once",
-			median + "small messages -4.8 %"}},
+			median + "-4.8 % at 8 B"}},
 		"no large and no small size": {curveOf(unedited, 64<<10, 100, 512<<10, 200), curveOf(unedited, 64<<10, 95, 512<<10, 210), []string{
 			"b against a: bandwidth 4.37 against 4.59 GB/s at 512 KiB (-4.8 %)", "measured once",
-			median + "medium messages +0.1 %"}},
+			median + "+0.1 % from 64 KiB to 512 KiB"}},
 		"in place changes more": {append(curveOf(inPlace, 8, 50, gib, 10e3), ordinary...),
 			append(curveOf(inPlace, 8, 50, gib, 8e3), curveOf(unedited, 8, 80, gib, 10e3)...), []string{
 				"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %) in all_reduce, in place",
 				"latency 50.00 µs against 50.00 µs at 8 B (0.0 %)",
 				"measured once, largest loss: 25.0 % slower at 8 B in all_reduce, out of place",
-				median + "small messages -13.4 % (slower), large messages +11.8 % (faster)",
-				"b is faster for large messages, and a for small messages"}},
+				median + "-13.4 % at 8 B (slower), +11.8 % at 1 GiB (faster)",
+				"b is faster overall at 1 GiB, and a overall at 8 B"}},
 		"the scope whose bandwidth changes most": {append(curveOf(intra, 8, 10, gib, 5e3), ordinary...),
 			append(curveOf(intra, 8, 10, gib, 4e3), curveOf(unedited, 8, 240, gib, 11e3)...), []string{
 				"b against a: bandwidth 469.8 against 375.8 GB/s at 1 GiB (+25.0 %) in all_reduce, scope intra",
 				"latency 10.00 µs against 10.00 µs at 8 B (0.0 %)",
 				"measured once, largest loss: takes 4 times as long at 8 B in all_reduce, scope global",
-				median + "small messages 0.0 %, large messages +25.0 % (faster)",
-				"in all_reduce, scope global: b is slower for small messages (-75.0 %)",
-				"in all_reduce, scope intra: b is faster for large messages"}},
+				median + "0.0 % at 8 B, +25.0 % at 1 GiB (faster)",
+				"in all_reduce, scope global: b is slower at 8 B (-75.0 %)",
+				"in all_reduce, scope intra: b is faster at 1 GiB"}},
 		"link tests": {append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 25), curveOf(ofOp("write_lat"), 8, 2, 1<<20, 30)...),
 			append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 20), curveOf(ofOp("write_lat"), 8, 2.1, 1<<20, 15)...), []string{
 				"b against a: bandwidth 52.43 against 41.94 GB/s at 1 MiB (+25.0 %) in write_bw",
 				"latency 2.100 µs against 2.000 µs at 8 B (+5.0 %) in write_lat", "measured once",
 				"largest gain: twice as fast at 1 MiB in write_lat",
-				median + "small messages 0.0 %, large messages +25.0 % (faster)",
-				"in write_lat: b is faster for large messages (+100 %)", "in write_bw: b is faster for large messages"}},
+				median + "0.0 % at 8 B, +25.0 % at 1 MiB (faster)",
+				"in write_lat: b is faster at 1 MiB (+100 %)", "in write_bw: b is faster at 1 MiB"}},
 		// Its bus factor is 1.875 instead of 1.75.
 		"more ranks": {ordinary, curveOf(ofRanks(16), 8, 61, gib, 10e3), []string{
 			"b against a: bandwidth 201.3 against 187.9 GB/s at 1 GiB (+7.1 %)", "latency 61.00 µs against 60.00 µs at 8 B (+1.7 %)",
 			"measured once",
-			median + "small messages -1.6 %, large messages +7.1 %"}},
+			median + "-1.6 % at 8 B, +7.1 % at 1 GiB"}},
 	} {
 		expectListed(t, name, strings.Join(c.want, "\n"), strings.Join(speedLinesOf(t, Side{"a", c.a}, Side{"b", c.b}), "\n"))
 	}
@@ -107,21 +107,26 @@ func TestTheFastestOfSeveralVariants(t *testing.T) {
 	}
 	for _, c := range []struct {
 		variants []Side
-		first    string
-		want     []string
+		winner   string
+		order    string // of the rows
+		inRows   string
 	}{
-		{[]Side{once("b", 1.5, 1.2), once("c", 0.5, 1.4)}, "c", []string{"largest loss: takes twice as long at 8 B", "; c is the fastest for " +
-			"large messages (at 1 GiB), and b for small messages (at 8 B); b against a: bandwidth 1.29 against 1.07 GB/s"}},
-		{[]Side{once("b", .9, .9), once("c", 1, .8)}, "c", []string{"; a is the fastest for large messages (at 1 GiB); b against"}},
-		{[]Side{once("b", 1.2, 1.2), wrong}, "w", []string{"measured once; b is the fastest for large messages (at 1 GiB) and for small"}},
-		{[]Side{once("b", 1.1, 3), short}, "b", []string{"; short is the fastest for small messages (at 8 B); "}},
-		{append(many, once("best", 0.8, 1.13)), "v0", []string{"best is the fastest for large", "20.0 % slower at 8 B", "; 3 more variants"}},
+		{[]Side{once("b", 1.5, 1.2), once("c", 0.5, 1.4)}, "c is the fastest at 1 GiB, and b at 8 B", "c b a", "twice as long at 8 B"},
+		{[]Side{once("b", .9, .9), once("c", 1, .8)}, "a is the fastest at 1 GiB", "a b c", "a: 1.07 GB/s"},
+		{[]Side{once("b", 1, 1.01), once("c", 1, .5)}, "no winner: a and b tie", "b a c", "(-50.0 %)"},
+		{[]Side{once("b", 1, 2), once("c", 1, 2.1)}, "b and c are the fastest at 1 GiB", "c b a", "(+110 %)"},
+		{[]Side{once("b", 1.2, 1.2), wrong}, "b is the fastest from 8 B to 1 GiB", "b a w", "w: not ranked"},
+		{[]Side{once("b", 1.1, 3), short}, "short is the fastest at 8 B", "short b a", "(-50.0 %)"},
+		{append(many, once("best", 0.8, 1.13)), "best is the fastest at 1 GiB", "best a v8 v7 v6 v5 v4 v3 v2 v1 v0", "20.0 % slower at 8 B"},
 	} {
-		got := strings.Join(speedLinesOf(t, append([]Side{once("a", 1, 1)}, c.variants...)...), "; ")
-		for _, want := range c.want {
-			if !strings.HasPrefix(got, c.first+" against a") || !strings.Contains(got, want) {
-				t.Errorf("%q: expected %s first, and %q", got, c.first, want)
-			}
+		lines := speedLinesOf(t, append([]Side{once("a", 1, 1)}, c.variants...)...)
+		var order []string
+		for _, row := range lines[2:] {
+			label, _, _ := strings.Cut(row, ":")
+			order = append(order, label)
+		}
+		if lines[0] != c.winner || strings.Join(order, " ") != c.order || !strings.Contains(strings.Join(lines[2:], ";"), c.inRows) {
+			t.Errorf("%q: expected %q, and the rows %s with %q", lines, c.winner, c.order, c.inRows)
 		}
 	}
 }

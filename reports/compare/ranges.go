@@ -31,7 +31,11 @@ func (c *Comparison) curves(side int) []curve {
 }
 
 func (c *Comparison) judgeRanges(rows []*Row, side, against int) []sizerange.Range {
-	return sizerange.Judge(sliceutil.Map(rows, func(r *Row) sizerange.Point { return r.point(side, against, c.Margin) }))
+	return sizerange.Judge(c.points(rows, side, against))
+}
+
+func (c *Comparison) points(rows []*Row, side, against int) []sizerange.Point {
+	return sliceutil.Map(rows, func(r *Row) sizerange.Point { return r.point(side, against, c.Margin) })
 }
 
 // point compares two sides in a row. Only a change against the baseline can have been tested. Small messages are compared by
@@ -104,10 +108,10 @@ func (c *Comparison) rangeTexts(o outcome) (texts []string) {
 	return texts
 }
 
-// mediansText returns a text such as "median change of speed: small messages -3.8 %, large messages +70.0 % (faster)".
+// mediansText returns a text such as "median change of speed: -3.8 % from 8 B to 32 KiB, +70.0 % at 1 GiB (faster)".
 func (v curve) mediansText() string {
 	return "median change of speed: " + joinPhrases(sliceutil.Map(v.ranges, func(r sizerange.Range) string {
-		text := fmt.Sprintf("%s messages %s", r.Class, changeText(r.Change))
+		text := changeText(r.Change) + " " + r.Sizes()
 		switch {
 		case r.Direction != sizerange.Tie:
 			text += " (" + directionText(r.Direction) + ")"
@@ -129,7 +133,7 @@ func directionText(d sizerange.Direction) string {
 func (v curve) spansIn(d sizerange.Direction) (texts []string) {
 	for _, r := range v.ranges {
 		if r.Direction == d {
-			texts = append(texts, fmt.Sprintf("for %s messages (%s)", r.Class, changeText(r.Change)))
+			texts = append(texts, fmt.Sprintf("%s (%s)", r.Sizes(), changeText(r.Change)))
 		}
 	}
 	return append(texts, v.partsIn(d)...)

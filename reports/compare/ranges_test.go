@@ -24,7 +24,7 @@ func sweptSide(label string, launches int, time func(bytes int64) float64) Side 
 }
 
 func TestSwappedInputsHaveTheSameWinners(t *testing.T) {
-	winners, named := regexp.MustCompile(`[ab] is faster for [^;]*`), 0
+	winners, named := regexp.MustCompile(`[ab] is faster [^;(]*$`), 0
 	for seed := range uint64(12) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		side := func(label string) Side {
@@ -58,7 +58,7 @@ func TestAMedianHidesNoLoss(t *testing.T) {
 		}
 		return 100
 	})
-	got, want := speedLinesOf(t, a, b), []string{"b is slower from 4 GiB to 8 GiB (-20.0 %)", "b is faster for most large messages"}
+	got, want := speedLinesOf(t, a, b), []string{"b is slower from 4 GiB to 8 GiB (-20.0 %)", "b is faster from 1 MiB to 2 GiB"}
 	if !slices.Equal(got[len(got)-2:], want) {
 		t.Errorf("%q does not end with %q", got, want)
 	}
@@ -75,6 +75,21 @@ func TestEveryLosingOperationIsNamed(t *testing.T) {
 	for _, op := range ops {
 		if !strings.Contains(got, op) {
 			t.Errorf("no %s in\n%s", op, got)
+		}
+	}
+}
+
+func TestAWinEndsWhereItsGainEnds(t *testing.T) {
+	a := sweptSide("a", 1, func(int64) float64 { return 100 })
+	for dip, want := range map[int64]string{0: "b is faster from 1 MiB to 256 MiB", 8 << 20: "b is faster overall from 1 MiB to 256 MiB"} {
+		b := sweptSide("b", 1, func(bytes int64) float64 {
+			if bytes >= 1<<20 && bytes <= 256<<20 && bytes != dip {
+				return 80
+			}
+			return 104
+		})
+		if got := speedLinesOf(t, a, b); !slices.Contains(got, want) {
+			t.Errorf("%q lacks %q", got, want)
 		}
 	}
 }

@@ -193,7 +193,7 @@ func crossovers(curves []*algorithmCurve, wins []win) (between []string) {
 	}
 	var leads, kept []lead
 	for _, c := range curves {
-		for _, bytes := range sizerange.FasterSizes(c.points) {
+		for _, bytes := range sizerange.SizesWith(sizerange.Faster, c.points) {
 			leads = append(leads, lead{c.name, bytes})
 		}
 	}

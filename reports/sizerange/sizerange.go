@@ -94,10 +94,10 @@ func Find(ranges []Range, class Class) (r Range, ok bool) {
 	return r, false
 }
 
-// FasterSizes returns the sizes at which the variant is faster in most points, in order.
-func FasterSizes(points []Point) (sizes []int64) {
+// SizesWith returns the sizes at which most points have a direction, in order.
+func SizesWith(d Direction, points []Point) (sizes []int64) {
 	for _, of := range bySize(sorted(points)) {
-		if majority(of) == Faster {
+		if majority(of) == d {
 			sizes = append(sizes, of[0].Bytes)
 		}
 	}
