@@ -130,8 +130,9 @@ func speedsByRange(base, variant seededCurve) map[string]float64 {
 // expectRanges checks the median change and the verdict of each range.
 func expectRanges(t *testing.T, text string, base, variant seededCurve) {
 	t.Helper()
+	sizes := map[string]string{"small": "from 8 B to 4 KiB", "medium": "at 256 KiB", "large": "from 16 MiB to 1 GiB"}
 	for class, speed := range speedsByRange(base, variant) {
-		got := regexp.MustCompile(class + ` messages (\S+) %(?: \((faster|slower)\))?`).FindStringSubmatch(text)
+		got := regexp.MustCompile(`(\S+) % ` + sizes[class] + `(?: \((faster|slower)\))?`).FindStringSubmatch(text)
 		if got == nil {
 			t.Fatalf("no change of %s messages in %s", class, text)
 		}
@@ -148,8 +149,12 @@ func expectFasterSides(t *testing.T, text, name string, base, variant seededCurv
 	if !strings.HasPrefix(strings.TrimPrefix(text, "speed "), name+" against Ring: bandwidth") {
 		t.Errorf("it does not begin with the bandwidth: %s", text)
 	}
+	covers := map[string]string{"small": "from 8 B", "medium": `(256 KiB|from 8 B to 1 GiB)`, "large": "to 1 GiB"}
 	for class, speed := range speedsByRange(base, variant) {
-		wins := func(side string) bool { return regexp.MustCompile(side + `[a-z, ]* for ` + class).MatchString(text) }
+		wins := func(side string) bool {
+			own := regexp.MustCompile(side + `( is faster)?( (and )?(at|from|to) \d+ [KMG]?i?B)+`).FindString(text)
+			return regexp.MustCompile(covers[class]).MatchString(own)
+		}
 		if wins(name) != (speed > 1.1) || wins("Ring") != (speed < 0.9) {
 			t.Errorf("%s messages have %.3f times the speed: %s", class, speed, text)
 		}
