@@ -18,13 +18,13 @@ import (
 )
 
 const (
-	manualPage = "../../docs/reference/checks.md"
+	manualPage = "../../docs/reference/findings.md"
 	rulesFile  = "testdata/rules.txt"
 
 	// tableHeader begins the generated end of the page.
 	tableHeader = "The column \"fault of\" says whose fault a failure is"
 	tableIntro  = tableHeader + ". A node's [status](verdicts.md#taking-nodes-out-of-service) depends on it.\n" +
-		"*Below its peers* means below the median of its type by more than [the test's margin](verdicts.md#margins-between-like-parts), " +
+		"*Below its peers* means below the median of its type by more than [the test's margin](verdicts.md#what-is-slow), " +
 		"which is {straggler.GPUTransfer*100} % for large transfers in GPU memory.\n\n" +
 		"| id | fault of | meaning | limit | fix |\n|---|---|---|---|---|\n"
 )
