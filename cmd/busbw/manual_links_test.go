@@ -69,6 +69,20 @@ func TestManualLinks(t *testing.T) {
 	}
 }
 
+// Releases 0.6 to 0.9 print these paths in their help, and their manuals have the finding ids at that anchor.
+func TestManualKeepsReleasedLinks(t *testing.T) {
+	reference := filepath.Join(top, "docs", "reference")
+	for _, target := range []string{"nccl-tests.md", "predictions.md", "sweep.md", "checks.md#finding-ids"} {
+		if err := checkTarget(t, filepath.Join(reference, target)); err != nil {
+			t.Error(err)
+		}
+	}
+	_, section, _ := strings.Cut(proseOf(t, filepath.Join(reference, "checks.md")), "## Finding ids\n")
+	if section, _, _ = strings.Cut(section, "\n#"); !strings.Contains(section, "](findings.md)") {
+		t.Error("checks.md#finding-ids does not lead to findings.md")
+	}
+}
+
 // The README and the index of the reference together lead to every page.
 func TestManualIndex(t *testing.T) {
 	readme := filepath.Join(top, "README.md")

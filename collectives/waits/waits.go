@@ -30,7 +30,7 @@ func (t Times) Add(u Times) Times {
 }
 
 // Meter sums the waits of one thread between Start and Stop. Within that time, it reads the clock only where a wait
-// begins, changes its kind or ends. A nil Meter measures nothing.
+// begins, changes its kind or ends, which adds up to 0.2 µs to an AllReduce of 10 µs (modelled). A nil Meter measures nothing.
 type Meter struct {
 	now     func() time.Duration
 	running bool

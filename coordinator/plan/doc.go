@@ -10,11 +10,15 @@
 // Other clusters may explain the measurements as well. A grid of both rates is tried against the fastest size of each run, with a ring
 // and a tree on two domains, and with one NIC per GPU and per node. Each range covers these rivals (ncclrivals.go).
 //
+// The model's error at the nearest measured sizes, within a factor of 4, carries over to other numbers of nodes. A run that ends below
+// 1 GiB while its bandwidth still rises gives only a lower bound, so the fast end of larger sizes keeps rising, up to the links' rate.
+//
 // # The native engine
 //
 // The algorithm "ring" has one ring per NIC at 256 KiB per rank and above, and "rails" has one per GPU. Trees, chains
 // and hierarchical algorithms use all NICs. In a large cluster, one simulated rank represents all ranks that do the
-// same work. With leaf switches, one node represents all nodes.
+// same work. With leaf switches, one node represents all nodes. The result is within 5 % of a full simulation, or within 20 %
+// for alltoall across rails. Trees, chains, doubling, and alltoall beyond 16 384 ranks are extrapolated from fewer nodes (within 8 %).
 //
 // The default efficiencies are [0.76, 0.82] for NVLink and [0.73, 0.98] for NICs, and the latencies [0.6, 4] and
 // [2.7, 14] µs. If a description states exactly these ranges, the model of NCCL ignores them and uses its fitted values.

@@ -1,7 +1,7 @@
 // Package findingid lists the id of every finding that busbw reports.
 //
 // Ids appear in JSON, JUnit and Prometheus output, so a released id never changes. To add one, declare its constant,
-// add a row to All, and regenerate the table in docs/reference/checks.md with "go test ./reports/findingid -update".
+// add a row to All, and regenerate the table in docs/reference/findings.md with "go test ./reports/findingid -update".
 //
 // The constants are untyped because record.Finding.ID is a string.
 //

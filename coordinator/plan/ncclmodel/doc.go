@@ -44,4 +44,12 @@
 //   - Fixed costs depend on the GPU's generation. For AMD, PCIe and an unstated gpu, the range covers all generations.
 //   - Leaves: in a packed job, a ring leaves each leaf once, and a tree up to four times. Traffic changes rails over
 //     NVLink (PXN), so rails add no load to the uplinks.
+//
+// # What always holds
+//
+//   - The time never falls as the size grows. With at least 1 GiB and two domains, it also never falls as domains are added.
+//   - The fast end never exceeds the line rates. Between nodes, that of sendrecv is the rate of one port, and that of scatter
+//     the rate of all ports of the root's node.
+//
+// Package plan follows measurements even where they break these rules.
 package ncclmodel

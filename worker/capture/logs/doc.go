@@ -1,5 +1,9 @@
 // Package logs checks saved logs and the settings of a job: kernel logs, NCCL logs, the errors of launchers, Node Health
 // Check, resource limits, and handwritten tables of settings.
 //
+// A node passes on NCCL's log only if its test has results, or if it logged "Init COMPLETE", "Connected all rings" or a later step.
+// NCCL logs a channel before it connects, so such a step must follow. The channels of send and receive are exempt, because NCCL
+// logs nothing after them. "Destroy COMPLETE" is not required: NCCL 2.30 logs it only if NCCL_DEBUG_SUBSYS includes DESTROY.
+//
 // This package is not API.
 package logs
