@@ -81,7 +81,7 @@ func (f PairTests) Limits(profile *profile.Profile, link, memory string) pairs.L
 	default:
 		return l
 	}
-	l.GBps, l.BothGBps, l.Slots = f.MinGBps, f.MinBothGBps, nil
+	l.GBps, l.BothGBps, l.Slots, l.OfMedians = f.MinGBps, f.MinBothGBps, nil, false
 	return l
 }
 

@@ -21,6 +21,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 	if err := t.Check(); err != nil {
 		return nil, err
 	}
+	l = t.forMeans(l)
 	err = guard.Run("judging pairs", func() error {
 		switch {
 		case t.allFailed():

@@ -58,6 +58,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 			continue
 		}
 		t.adoptPorts(&r)
+		t.noteMeanShares(&r)
 		if r.Root != nil && r.Limit != nil && r.Limit.Name == record.LineRateLimit && !t.OneMachine {
 			t.LineGBps = min(cmp.Or(t.LineGBps, r.Limit.GBps), r.Limit.GBps) // fewer pairs can share a higher limit
 		}

@@ -34,6 +34,7 @@ func Survey(t *Table, l Limits, measure MeasureFunc) error {
 	if t.OneMachine || len(t.Nodes) < 2*minWitnesses {
 		return nil
 	}
+	l = t.forMeans(l)
 	s := &survey{t, measure, rand.New(rand.NewPCG(1, 2))} // seeded, so that a run can be repeated
 	if err := s.loadUplinks(); err != nil {
 		return err

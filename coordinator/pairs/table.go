@@ -74,6 +74,7 @@ type Table struct {
 	history     bool                // the samples are the newest of a watch, whose course package drift judges
 	uncontended bool                // the samples that a shared link may have slowed are left out, so they show no groups
 	onlyRails   []int               // the samples of other rails are left out; nil: none are
+	meanShares  meanShares          // for Limits.OfMedians
 
 	FailedRuns []record.Finding
 }

@@ -29,7 +29,8 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 		return nil, nil, fmt.Errorf("%w %s: no results to learn from", ErrInvalid, name)
 	}
 	hosts := results[len(results)-1].Hosts
-	source := fmt.Sprintf("learned from %d nodes (%.60s), run %s", len(hosts), strings.Join(hosts, " "), results[len(results)-1].Run)
+	source := learnedFrom + fmt.Sprintf("%d nodes (%.60s), run %s", len(hosts), strings.Join(hosts, " "), results[len(results)-1].Run)
+	hasMeans := slices.ContainsFunc(results, func(r record.Result) bool { return len(r.RankMean) > 0 })
 	var warnings []string
 	add := func(l Limit, vs []float64, uncertainty float64) {
 		var warning string
@@ -38,6 +39,9 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 			warnings = append(warnings, l.Describe()+": "+warning)
 		}
 		l.Unit, l.Source = "GB/s", source
+		if hasMeans && l.isOfMedians() {
+			l.Source += byMeans
+		}
 		p.Limits = append(p.Limits, l)
 	}
 	for _, same := range largestSizes(results) {
@@ -62,6 +66,18 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 			"pairs or accept on healthy nodes", ErrInvalid, name)
 	}
 	return p, warnings, p.validate()
+}
+
+// These begin and end the source of a learned limit. They are part of the stored format.
+const (
+	learnedFrom = "learned from "
+	byMeans     = ", by mean times"
+)
+
+// isOfMedians reports whether a limit for pairs was learned from the median time of a message, as before 0.10.
+func (l *Limit) isOfMedians() bool {
+	isForPairs := l.Test == PairTest || l.Test == BothWaysTest
+	return isForPairs && strings.HasPrefix(l.Source, learnedFrom) && !strings.Contains(l.Source, byMeans)
 }
 
 // minMargin returns the margin that a learned limit needs whatever the noise of its samples, or 0. Healthy ports differ widely

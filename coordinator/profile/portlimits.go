@@ -122,8 +122,11 @@ func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 		return out
 	}
 	seconds := r.RankTimes()
-	if l.Percentile == 99 {
+	switch {
+	case l.Percentile == 99:
 		seconds = r.RankP99
+	case l.isOfMedians():
+		seconds = r.RankP50
 	}
 	if len(seconds) != 2*len(r.Pairs) {
 		return nil
