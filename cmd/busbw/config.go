@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -105,7 +106,8 @@ func (c *clusterFlags) applyEnvAndConfig(fl *pflag.FlagSet) error {
 	}
 	c.from = map[string]string{}
 	fromFile := fl.Changed("from") && fl.Name() != "map" // busbw map uses both --from and a cluster
-	other := !fl.Changed("join") && (fl.Changed("local") || fl.Changed("ssh") || fl.Changed("root") || fromFile)
+	namesOtherTarget := fromFile || slices.ContainsFunc([]string{"local", "ssh", "root"}, fl.Changed)
+	other := namesOtherTarget && !fl.Changed("join")
 	path, file := cmp.Or(c.config, os.Getenv("BUSBW_CONFIG")), map[string]string{}
 	if !other {
 		read, err := readConfig(cmp.Or(path, configPath))

@@ -47,7 +47,8 @@ func (f *runFlags) fitTrialToGPUs(fl *pflag.FlagSet, list node.GPUList) {
 	chosen := fl.Changed("local") || f.splitRule != record.SplitRule{} || f.resumesTrial()
 	wouldShare := (gpus == 2 || gpus == 3) && f.memory != record.MemoryHost && node.WhyNoKernels(list.Devices) == ""
 	names := func(scope string) bool { return f.NamesScopes && slices.Contains(f.scopes, scope) }
-	if chosen || !wouldShare || f.Request.OnNCCL() || names(record.CrossScope) && names(record.IntraScope) {
+	needsBothScopes := names(record.CrossScope) && names(record.IntraScope)
+	if chosen || !wouldShare || f.Request.OnNCCL() || needsBothScopes {
 		return
 	}
 	f.local = fmt.Sprintf("1x%d", gpus)

@@ -115,7 +115,8 @@ func (in *Input) untestedGPU(n *NodeReport) Untested {
 func (in *Input) isSuspected(node string) bool {
 	return in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
 		isPast := c.Unsteady != nil && c.Unsteady.Past
-		return c.Verdict == record.Warn && !isPast && (c.Kind == pairs.Node || c.Kind == pairs.Port) && slices.Contains(c.Nodes, node)
+		isOfNode := (c.Kind == pairs.Node || c.Kind == pairs.Port) && slices.Contains(c.Nodes, node)
+		return c.Verdict == record.Warn && !isPast && isOfNode
 	})
 }
 

@@ -89,7 +89,7 @@ func (b *Bench) whyNotInGPU(g launch.GPUs, ranks int) string {
 	return fmt.Sprintf("%s for %d ranks (--memory gpu shares them)", textfmt.Count(distinct, "GPU"), ranks)
 }
 
-// sharingGaps says whether ranks share a GPU, also those of different nodes on one machine.
+// sharingGaps returns a note if ranks share a GPU, also those of different nodes on one machine.
 func sharingGaps(nodes []launch.OpenReply) record.Gaps {
 	type device struct{ machine, uuid string }
 	users := map[device]int{}

@@ -13,7 +13,8 @@ func (r *Report) HostProbes(t *Table) (probes []Probe) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
 		isInFabric := c.Kind == Uplink || c.Kind == Path
-		if isInFabric || !c.established() || c.likeOthers || c.Unsteady != nil || len(probes) == maxProbes {
+		isConstantFault := c.established() && !c.likeOthers && c.Unsteady == nil
+		if isInFabric || !isConstantFault || len(probes) == maxProbes {
 			continue
 		}
 		// Repeat its slowest test, with a good partner if it had one.

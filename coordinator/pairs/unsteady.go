@@ -138,7 +138,9 @@ func (t *Table) flagDips(r *Report, d portDips, isConfirmed bool, done int) {
 	lags := sliceutil.Count(d.peers.lags, func(l lag) bool { return l.isLong && d.isEndOf(l.Sample) })
 	hasFailed := slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return o.Verdict == record.Fail && o.includes(&c) })
 	isFlagged := slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return o.established() && c.explains(&o) })
-	if staysSlow := long > 0 && lags == long; staysSlow && (isFlagged || hasFailed) || hasFailed && !isConfirmed {
+	staysSlow := long > 0 && lags == long
+	isConstant := staysSlow && (isFlagged || hasFailed)
+	if isConstant || hasFailed && !isConfirmed {
 		return // the rules for constant faults have it
 	}
 	c.Unsteady.Past = done >= MaxLongRounds && lags == 0
