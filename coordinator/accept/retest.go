@@ -3,6 +3,7 @@ package accept
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +40,15 @@ func (v Invocation) WithProfileFile(path string) Invocation {
 		others := strings.Replace(v.Flags[verb]+" ", "--profile "+profile.Auto+" ", "", 1)
 		flags[verb] = strings.TrimSpace("--profile " + textfmt.ShellQuote(path) + " " + others)
 	}
+	v.Flags = flags
+	return v
+}
+
+// OnNCCL returns the invocation whose acceptances measure only with NCCL.
+func (v Invocation) OnNCCL() Invocation {
+	flags := map[string]string{}
+	maps.Copy(flags, v.Flags)
+	flags[record.AcceptVerb] = strings.TrimSpace(flags[record.AcceptVerb] + " --engine " + record.NCCLEngine)
 	v.Flags = flags
 	return v
 }

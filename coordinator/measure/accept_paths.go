@@ -101,6 +101,10 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 	}
 	a.ncclVersion = mostFrequent(versions)
 	a.reportObstacles(members)
+	needsNCCL := slices.ContainsFunc(members, func(m cluster.Member) bool { return a.abilities[m.ID].NoKernels != "" })
+	if needsNCCL && a.opts.Engine != record.NCCLEngine { // otherwise the re-test could never pass
+		a.input.Invocation = a.input.OnNCCL()
+	}
 	if a.opts.Engine == record.NCCLEngine && len(a.able(members, onNCCL)) == 0 {
 		why, remedy := a.obstacle(members[0], onNCCL)
 		a.input.SetupRemedy = remedy

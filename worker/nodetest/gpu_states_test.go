@@ -52,9 +52,12 @@ func TestGPUsThatAreTooOldRunNCCL(t *testing.T) {
 	t.Parallel()
 	u := newUser(t, smallMachine("workstation", 1, "FAKECUDA_CC=60"))
 	expectAll(t, u.enter(checkStatus, 0), "passed ")
-	for line, status := range map[string]int{"busbw run --local 1x1": 0, "busbw run -g 2": 1, "busbw selftest": 0, "busbw accept": 3} {
+	for line, status := range map[string]int{"busbw run --local 1x1": 0, "busbw run -g 2": 1, "busbw selftest": 0} {
 		expectAll(t, oneLine(u.enter(shortened(line), status)), "use --engine nccl")
 	}
+	out := oneLine(u.enter(shortened("busbw accept"), 3))
+	expectAll(t, out, "use --engine nccl")
+	expectAll(t, out[strings.LastIndex(out, "busbw accept"):], " --engine nccl") // the re-test
 	u.enter(oneCase+"-g 2 --engine nccl", 0)
 	u.enter(shortened("busbw accept --engine nccl"), 0)
 	newUser(t, smallMachine("workstation", 1, "FAKECUDA_CC=60", "FAKENCCL_WRONG=all_reduce")).enter(oneCase+"--engine nccl", 3)
