@@ -164,8 +164,10 @@ func IsBusy(f record.Finding) bool {
 func CheckStatuses(findings []record.Finding, p *profile.Profile, topologies []record.Topology) (out []NodeStatus) {
 	in := Input{Findings: findings}
 	r := &Report{fit: in.fits()}
-	for _, t := range topologies {
+	if p != nil {
 		r.Profile = p.Name
+	}
+	for _, t := range topologies {
 		if !p.IsFor(t) {
 			r.fit[t.Node] = otherType
 		}

@@ -12,6 +12,7 @@
 //	links.go       adds a warning for a PCIe link that differs
 //
 // A profile then raises the limits by design that it does not allow, excuses the ports that it does not ask for, and counts devices.
+// In saved output it counts only the GPUs (saved.go).
 //
 // This package is not API.
 package fleet
@@ -54,7 +55,7 @@ func Judge(in Input) []record.Finding {
 	// The nodes against the profile.
 	enforce(in.Profile, found)
 	found = in.Profile.Uncabled(in.Topologies).Excuse(found)
-	return append(found, in.inventory()...)
+	return slices.Concat(found, in.inventory(), in.savedInventory(differences))
 }
 
 // inventory compares the GPUs, NVLinks and ports of each node with the profile.

@@ -14,6 +14,8 @@ func isOfGPUCount(f record.Finding) bool {
 	return f.Difference != nil && ruleFor(f.Difference.Fact).name == gpusFact
 }
 
+func failsGPUCount(f record.Finding) bool { return isOfGPUCount(f) && f.Verdict == record.Fail }
+
 func (b builds) lacksGPUs(node string) bool {
 	return b.ExpectedGPUs(b.byNode[node]) > b.byNode[node].GPUs.Total()
 }
@@ -21,7 +23,7 @@ func (b builds) lacksGPUs(node string) bool {
 // failMissingGPUs adds a failure for each node that lacks GPUs, if no majority has failed it: a node can lose a GPU, but not gain one.
 // It spares nodes with the very number that the profile, which may be nil, has ordered.
 func (b builds) failMissingGPUs(differences []record.Finding, p *profile.Profile) []record.Finding {
-	isDone := nodesWith(differences, func(f record.Finding) bool { return isOfGPUCount(f) && f.Verdict == record.Fail })
+	isDone := nodesWith(differences, failsGPUCount)
 	for _, same := range sliceutil.GroupBy(sliceutil.Filter(differences, isOfGPUCount), func(f record.Finding) string { return f.Subject }) {
 		f := same[0]
 		for _, value := range commonestFirst(f.Difference.Nodes) {
@@ -43,23 +45,26 @@ func (b builds) failMissingGPUs(differences []record.Finding, p *profile.Profile
 // excuseGPUs lowers a difference of GPUs to a warning, if it is no fault of that node.
 func (b builds) excuseGPUs(differences []record.Finding) {
 	for i := range differences {
-		if f := &differences[i]; f.Verdict == record.Fail && f.Device.Class == record.GPUs && b.isExcused(f) {
+		switch f := &differences[i]; {
+		case f.Verdict != record.Fail, f.Device.Class != record.GPUs:
+		case b.byNode[f.Node].Partial, b.lacksGPUs(f.Node):
+		case b.hasWhatMostLack(f):
+			f.Verdict, f.Want, f.Remedy = record.Warn, "equal on all nodes", "check the other nodes, which have fewer GPUs"
+		case b.mayDifferIn(f):
 			f.Verdict = record.Warn
 		}
 	}
 }
 
-func (b builds) isExcused(f *record.Finding) bool {
+func (b builds) hasWhatMostLack(f *record.Finding) bool {
 	own, d := b.byNode[f.Node], f.Difference
 	usual := d.Nodes[commonestFirst(d.Nodes)[0]][0] // a node of the majority
-	hasWhatMostLack := b.lacksGPUs(usual) && own.IsLike(b.byNode[usual]) && own.GPUs.Total() > b.byNode[usual].GPUs.Total()
-	switch {
-	case own.Partial, b.lacksGPUs(f.Node):
-		return false
-	case hasWhatMostLack:
-		return true
-	case d.Fact == linkedGPUsFact: // bridges are optional, as on a live node
-		return own.AllGPUs(hardware.GPU.IsCard)
+	return b.lacksGPUs(usual) && own.IsLike(b.byNode[usual]) && own.GPUs.Total() > b.byNode[usual].GPUs.Total()
+}
+
+func (b builds) mayDifferIn(f *record.Finding) bool {
+	if f.Difference.Fact == linkedGPUsFact { // bridges are optional, as on a live node
+		return b.byNode[f.Node].AllGPUs(hardware.GPU.IsCard)
 	}
-	return b.MayDiffer(own)
+	return b.MayDiffer(b.byNode[f.Node])
 }

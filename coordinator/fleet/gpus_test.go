@@ -80,18 +80,23 @@ func liveStatuses(machines []machine, p *profile.Profile) string {
 	return initials(accept.CheckStatuses(Judge(in), in.Profile, in.Topologies))
 }
 
-func savedStatuses(t *testing.T, machines []machine) string {
+func savedStatuses(t *testing.T, machines []machine, p *profile.Profile) string {
 	t.Helper()
 	var text strings.Builder
 	for i, m := range machines {
 		fmt.Fprintf(&text, "==> node%d <==\n%s", i, m.output())
 	}
-	judge := func(checks record.Checks) []record.Finding { return Judge(Input{Checks: checks}) }
-	found, err := capture.CheckFiles([]string{"-"}, capture.CheckOptions{Stdin: strings.NewReader(text.String()), Judge: judge})
+	return statusesInText(t, text.String(), p)
+}
+
+func statusesInText(t *testing.T, text string, p *profile.Profile) string {
+	t.Helper()
+	judge := func(checks record.Checks) []record.Finding { return Judge(Input{Checks: checks, Profile: p}) }
+	found, err := capture.CheckFiles([]string{"-"}, capture.CheckOptions{Stdin: strings.NewReader(text), Judge: judge})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return initials(accept.CheckStatuses(found, nil, nil))
+	return initials(accept.CheckStatuses(found, p, nil))
 }
 
 // machinesOf returns a machine for each character of counts and cpus.
@@ -114,7 +119,9 @@ func TestUnequalNumbersOfGPUs(t *testing.T) {
 		{server, "442", "aaa", false, "ppu", "ppf"},
 		{server, "32", "aa", false, "pu", "pf"},
 		{server, "877", "aaa", true, "puu", "puu"},
-		{server, "880", "aaa", false, "ppu", "ppu"},
+		{server, "880", "aaa", false, "ppu", "ppf"},
+		{server, "40", "aa", false, "pu", "pf"},
+		{server, "40", "ab", false, "pp", "pu"},
 		{server, "880", "aab", false, "ppp", "ppu"},
 		{server, "21", "aa", true, "pp", "pp"},
 		{server, "221", "aaa", true, "ppu", "ppf"},
@@ -130,6 +137,12 @@ func TestUnequalNumbersOfGPUs(t *testing.T) {
 		machines := machinesOf(c.model, c.counts, c.cpus, c.rdma)
 		if plain, auto := liveStatuses(machines, nil), liveStatuses(machines, profile.NewAuto()); plain != c.plain || auto != c.auto {
 			t.Errorf("%+v: %s without a profile, and %s with auto", c, plain, auto)
+		}
+		if strings.Contains(c.counts, "0") { // no output lists the GPUs of that node
+			continue
+		}
+		if plain, auto := savedStatuses(t, machines, nil), savedStatuses(t, machines, profile.NewAuto()); plain != c.plain || auto != c.auto {
+			t.Errorf("%+v: in saved output, %s without a profile, and %s with auto", c, plain, auto)
 		}
 	}
 }
@@ -171,9 +184,6 @@ func TestRulesOnMixedFleets(t *testing.T) {
 		before := append(slices.Repeat([]machine{draw()}, 3+r.IntN(3)), draw())
 		after := slices.Clone(before)
 		after[0].gpus = after[0].gpus[1:]
-		if live, saved := liveStatuses(after, nil), savedStatuses(t, after); live != saved {
-			t.Errorf("seed %d: live %s, saved %s: %v", seed, live, saved, after)
-		}
 		profiles := []*profile.Profile{nil}
 		if seed < withAuto {
 			profiles = append(profiles, profile.NewAuto())
@@ -183,6 +193,9 @@ func TestRulesOnMixedFleets(t *testing.T) {
 				t.Errorf("seed %d: status %s for a single node: %v", seed, got, before[0])
 			}
 			was, is := liveStatuses(before, p), liveStatuses(after, p)
+			if saved := savedStatuses(t, after, p); saved != is {
+				t.Errorf("seed %d: live %s, saved %s: %v", seed, is, saved, after)
+			}
 			for i := range was {
 				improves := strings.IndexByte("puf", is[i]) < strings.IndexByte("puf", was[i])
 				if i == 0 && improves || i > 0 && is[i] == 'f' && was[i] != 'f' {
@@ -207,7 +220,7 @@ func TestNoExcuseHidesAMissingPart(t *testing.T) {
 	for name, machines := range map[string][]machine{
 		"a wrong card as well": wrongCard, "the only NIC": noNIC, "a server with desktop cards": machinesOf(desktop, "887", "aab", false),
 	} {
-		if live, saved := liveStatuses(machines, nil), savedStatuses(t, machines); live != "ppu" || saved != live {
+		if live, saved := liveStatuses(machines, nil), savedStatuses(t, machines, nil); live != "ppu" || saved != live {
 			t.Errorf("%s: live %s, saved %s; want ppu", name, live, saved)
 		}
 	}

@@ -194,7 +194,7 @@ func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.V
 // of which none is of the profile's kind.
 func (p *Profile) IsFor(t record.Topology) bool {
 	if _, fits := p.Hardware(t); !fits {
-		return false
+		return slices.Contains(p.found.emptied, t.Node)
 	}
 	if p.NICs == nil || p.NICs.Count == 0 {
 		return true

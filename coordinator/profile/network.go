@@ -72,6 +72,7 @@ type Found struct {
 	gpus    gpuSet
 	down    []string // data NICs that are down on all nodes
 	cards   []string // the GPU models, if they are several kinds of card
+	emptied []string // the nodes that have lost all their GPUs
 
 	fewestCards int  // see FewestCards
 	overTCP     bool // no node has an RDMA device
@@ -109,6 +110,7 @@ func FoundInChecks(nodes []record.Topology, checked []record.NodeFacts) Found {
 	}
 	found.gpus = typical(byModel[found.gpus.model], func(g gpuSet) float64 { return float64(1000*g.count + g.up) })
 	builds := buildsOf(nodes, checked)
+	found.emptied = withAllGPUsLost(nodes, builds)
 	found.admitFewerCards(nodes, builds)
 	found.Network = typicalNetwork(networks)
 	found.Slots = found.unequalSlots(nodes)

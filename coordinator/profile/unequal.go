@@ -12,12 +12,15 @@ import (
 
 // buildsOf returns the build of each topology. Only the checks, which may be nil, know the CPUs.
 func buildsOf(nodes []record.Topology, checked []record.NodeFacts) []hardware.Build {
-	cpus := map[string]string{}
+	byNode := map[string]record.NodeFacts{}
 	for _, n := range checked {
-		cpus[n.Node] = n.Build.CPU
+		byNode[n.Node] = n
 	}
 	return sliceutil.Map(nodes, func(t record.Topology) hardware.Build {
-		b := hardware.Build{CPU: cpus[t.Node], GPUs: hardware.Parts{}, NICs: hardware.Parts{}}
+		if n := byNode[t.Node]; n.Saved { // its topology has no NICs
+			return n.Build
+		}
+		b := hardware.Build{CPU: byNode[t.Node].Build.CPU, GPUs: hardware.Parts{}, NICs: hardware.Parts{}}
 		b.Partial = record.CountHidden(t.Hidden, record.GPUs) > 0
 		for _, g := range t.GPUs {
 			b.GPUs[g.Name]++
@@ -27,6 +30,18 @@ func buildsOf(nodes []record.Topology, checked []record.NodeFacts) []hardware.Bu
 		}
 		return b
 	})
+}
+
+// withAllGPUsLost returns the nodes that have no GPU, although like nodes show that they should. Only its CPU tells such a node
+// from a head node.
+func withAllGPUsLost(nodes []record.Topology, builds []hardware.Build) (names []string) {
+	census := hardware.NewCensus(builds)
+	for i, b := range builds {
+		if len(b.GPUs) == 0 && b.CPU != "" && census.ExpectedGPUs(b) > 0 {
+			names = append(names, nodes[i].Node)
+		}
+	}
+	return names
 }
 
 // FewestCards returns the smallest number of GPUs that a node should have, if their GPUs may differ by design, and otherwise 0.

@@ -88,7 +88,7 @@ func TestFromFindings(t *testing.T) {
 		"a=pass b=warn":                     "WARN: 2 of 2 nodes are ready for tests, with warnings;",
 		"a=pass b=pass =fail":               "FAIL: a check across the 2 nodes failed;",
 		"a=warn b=unknown":                  "WARN: 1 of 2 nodes are ready for tests, with warnings, 1 node could not be checked;",
-		"a=pass a=unknown b=unknown c=fail": "FAIL: 1 of 3 nodes failed (c), 1 node could not be checked;",
+		"a=pass a=unknown b=unknown c=fail": "FAIL: 1 of 3 nodes failed a check (c), 1 node could not be checked;",
 	} {
 		var fs []record.Finding
 		for _, f := range strings.Fields(findings) {

@@ -180,7 +180,7 @@ func readiness(verdict record.Verdict, fs []record.Finding) string {
 	case len(failed) == 0:
 		text = fmt.Sprintf("a check across the %d nodes failed", n)
 	default:
-		text = fmt.Sprintf("%d of %d nodes failed (%s)", len(failed), n, textfmt.Some(failed))
+		text = fmt.Sprintf("%d of %d nodes failed a check (%s)", len(failed), n, textfmt.Some(failed))
 	}
 	if unchecked := n - len(checked); unchecked > 0 {
 		text += fmt.Sprintf(", %s could not be checked", textfmt.Count(unchecked, "node"))

@@ -64,16 +64,21 @@ func (c Census) showsLoss(fuller, b Build) bool {
 			return true
 		}
 	}
-	// b has none of some model. It may be a head node, or the other may have a card for its display.
+	if len(b.GPUs) == 0 && b.CPU != "" { // if most nodes with its CPU have none, they are built so
+		return c.withGPUs(fuller.GPUs, b) >= c.withGPUs(nil, b)
+	}
+	// b has none of some model. The other may have a card for its display.
 	return c.outnumbers(fuller, b, 1)
 }
 
 // outnumbers reports whether, of the nodes with b's CPU, more have the GPUs of other than those of b, and at least minNodes.
 func (c Census) outnumbers(other, b Build, minNodes int) bool {
-	nodesWith := func(gpus Parts) int {
-		return c.Count(func(x Build) bool { return !x.Partial && x.mayHaveCPUOf(b) && maps.Equal(x.GPUs, gpus) })
-	}
-	return nodesWith(other.GPUs) >= max(minNodes, nodesWith(b.GPUs)+1)
+	return c.withGPUs(other.GPUs, b) >= max(minNodes, c.withGPUs(b.GPUs, b)+1)
+}
+
+// withGPUs counts the nodes that have exactly these GPUs, and b's CPU.
+func (c Census) withGPUs(gpus Parts, b Build) int {
+	return c.Count(func(x Build) bool { return !x.Partial && x.mayHaveCPUOf(b) && maps.Equal(x.GPUs, gpus) })
 }
 
 func (b Build) isSmall() bool { return b.GPUs.Total() <= maxGPUsOfSmallNode }

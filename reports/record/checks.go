@@ -18,6 +18,8 @@ type NodeFacts struct {
 	Build   hardware.Build
 	Facts   map[string]string
 	Saved   bool // they are from saved output, so the absence of a fact says nothing about the node
+
+	ListedGPUs []string // the names in saved output; nil unless it has each in full
 }
 
 // LiveNode describes a node by the facts that its worker has sent.

@@ -62,8 +62,50 @@ func (nodes partsByNode) add(node string, more shownParts) {
 	nodes[node] = p
 }
 
-// build returns the node's build. Its NICs have no models, because each program names them differently.
-func (p shownParts) build() hardware.Build {
+// fullGPUNames returns the names in nvidia-smi, or nil if one is cut short.
+func (p shownParts) fullGPUNames() []string {
+	if !nvidia.AreFullNames(p.gpus) {
+		return nil
+	}
+	return p.gpus
+}
+
+// nicModels returns the model of each RDMA device whose model is shown.
+func (p shownParts) nicModels() []string {
+	typed := sliceutil.Filter(p.ports, func(x *judge.Port) bool { return x.Type != "" })
+	byDevice := sliceutil.GroupBy(typed, func(x *judge.Port) string { return x.Device })
+	return sliceutil.Map(byDevice, func(same []*judge.Port) string { return same[0].Type })
+}
+
+// gpusOnlyOnBus returns the names of the GPUs in lspci, unless another program lists the GPUs.
+func (p shownParts) gpusOnlyOnBus() (names []string) {
+	if len(p.gpus) > 0 || len(p.matrices) > 0 {
+		return nil
+	}
+	for _, d := range p.onBus {
+		if d.Kind == judge.GPU {
+			name, _, _ := strings.Cut(d.Name, " (rev ")
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// maxGPUsOfExcerpt is our choice: with more GPUs, the output of lspci was not narrowed to a suspect and its neighbor.
+const maxGPUsOfExcerpt = 2
+
+// showWholeBus reports whether lspci seems to list all GPUs. It is the only list of AMD's that busbw reads.
+func (nodes partsByNode) showWholeBus() bool {
+	for _, p := range nodes {
+		if len(p.gpusOnlyOnBus()) > maxGPUsOfExcerpt {
+			return true
+		}
+	}
+	return false
+}
+
+// build returns the node's build. Its NICs have no models, because few programs name them.
+func (p shownParts) build(isWholeBus bool) hardware.Build {
 	gpus, nics := p.gpus, len(sliceutil.GroupBy(p.ports, func(x *judge.Port) string { return x.Device }))
 	for _, t := range p.matrices {
 		if nics = max(nics, len(t.NICs)); len(t.GPUs) > len(gpus) {
@@ -71,11 +113,8 @@ func (p shownParts) build() hardware.Build {
 		}
 	}
 	b := hardware.Build{CPU: p.cpu, GPUs: hardware.Parts{}, Partial: len(gpus) < max(1, p.attached)}
-	for _, d := range p.onBus {
-		if d.Kind == judge.GPU && len(gpus) == 0 {
-			name, _, _ := strings.Cut(d.Name, " (rev ")
-			b.GPUs[name]++
-		}
+	if onBus := p.gpusOnlyOnBus(); onBus != nil {
+		gpus, b.Partial = onBus, !isWholeBus
 	}
 	for _, name := range gpus {
 		b.GPUs[name]++
@@ -86,9 +125,9 @@ func (p shownParts) build() hardware.Build {
 	return b
 }
 
-// addModels turns a fact that counts GPUs into what a live node reports, such as "8 × NVIDIA L40S", if there are several models.
-// All nodes with that fact must show the full names. facts are by node.
-func (nodes partsByNode) addModels(facts map[string]map[string]string, fact string) {
+// addModels turns a fact that counts devices into what a live node reports, such as "8 × NVIDIA L40S", if there are several models.
+// All nodes with that fact must show the model of each device. facts are by node.
+func (nodes partsByNode) addModels(facts map[string]map[string]string, fact string, models func(shownParts) []string) {
 	var all []string
 	values := map[string]string{}
 	for node, own := range facts {
@@ -96,8 +135,8 @@ func (nodes partsByNode) addModels(facts map[string]map[string]string, fact stri
 		if !isShown {
 			continue
 		}
-		names := nodes[node].gpus
-		if count != strconv.Itoa(len(names)) || !nvidia.AreFullNames(names) {
+		names := models(nodes[node])
+		if count != strconv.Itoa(len(names)) {
 			return
 		}
 		all, values[node] = append(all, names...), textfmt.CountEach(names)

@@ -21,6 +21,7 @@ var (
 const (
 	listedGPUsFact  = "GPUs in nvidia-smi"
 	queriedGPUsFact = "GPUs in nvidia-smi -q"
+	busGPUsFact     = "GPUs in lspci"
 )
 
 // collectFacts returns the values that should be equal on all nodes, keyed by node and fact name. fleet.Judge
@@ -127,12 +128,18 @@ func (p inventory) addPort(x *judge.Port) {
 	if x.State == 0 {
 		return
 	}
-	from := string(x.Origin)
-	if strings.HasPrefix(from, "/") {
-		from = "/sys"
+	p.add(x.Node, nicsFactOf(x), x.Device, true)
+	p.add(x.Node, "RDMA ports active in "+programOf(x), x.Subject(), x.State >= ib.StateActive)
+}
+
+// nicsFactOf returns the fact that counts the device of a port.
+func nicsFactOf(x *judge.Port) string { return "RDMA devices in " + programOf(x) }
+
+func programOf(x *judge.Port) string {
+	if strings.HasPrefix(string(x.Origin), "/") {
+		return "/sys"
 	}
-	p.add(x.Node, "RDMA devices in "+from, x.Device, true)
-	p.add(x.Node, "RDMA ports active in "+from, x.Subject(), x.State >= ib.StateActive)
+	return string(x.Origin)
 }
 
 func (p inventory) addGPUs(s parsedSection) {

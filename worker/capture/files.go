@@ -75,8 +75,7 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 	all.parts.judgeNICSlots(found)
 	judge.AwaitRegistration(found)
 	if o.Judge != nil {
-		all.parts.addModels(all.facts, listedGPUsFact)
-		all.parts.addModels(all.facts, queriedGPUsFact)
+		all.addFactsOfParts()
 		found = o.Judge(record.Checks{Findings: found, Nodes: all.nodes(found)})
 	}
 	if !markUnjudged(found) {
@@ -187,6 +186,24 @@ func (c *collection) addFact(fact, node, value string) {
 	c.facts[node][fact] = value
 }
 
+// addFactsOfParts completes the facts about devices, once all files of each node are read.
+func (c *collection) addFactsOfParts() {
+	c.parts.addModels(c.facts, listedGPUsFact, shownParts.fullGPUNames)
+	c.parts.addModels(c.facts, queriedGPUsFact, shownParts.fullGPUNames)
+	nicFacts, isWholeBus := map[string]bool{}, c.parts.showWholeBus()
+	for node, p := range c.parts {
+		for _, port := range p.ports {
+			nicFacts[nicsFactOf(port)] = true
+		}
+		if n := len(p.gpusOnlyOnBus()); n > 0 && isWholeBus {
+			c.addFact(busGPUsFact, node, fmt.Sprint(n))
+		}
+	}
+	for fact := range nicFacts {
+		c.parts.addModels(c.facts, fact, shownParts.nicModels)
+	}
+}
+
 // nodes describes each node that has a fact or a finding.
 func (c *collection) nodes(found []record.Finding) []record.NodeFacts {
 	names := slices.Collect(maps.Keys(c.facts))
@@ -196,8 +213,13 @@ func (c *collection) nodes(found []record.Finding) []record.NodeFacts {
 		}
 	}
 	slices.Sort(names)
+	isWholeBus := c.parts.showWholeBus()
 	return sliceutil.Map(slices.Compact(names), func(node string) record.NodeFacts {
-		return record.NodeFacts{Node: node, Build: c.parts[node].build(), Facts: c.facts[node], Saved: true}
+		n := record.NodeFacts{Node: node, Build: c.parts[node].build(isWholeBus), Facts: c.facts[node], Saved: true}
+		if gpus := c.parts[node].fullGPUNames(); !n.Build.Partial && len(gpus) == n.Build.GPUs.Total() {
+			n.ListedGPUs = gpus
+		}
+		return n
 	})
 }
 

@@ -33,8 +33,8 @@ func fleetFaults(p *Platform) []fleetFault {
 		{name: "ECC errors", plant: nvmlSettings("0.ecc_uncorrected=3")},
 	}
 	if len(gpus) > 1 && !p.DataDirect { // that fake cannot build a NIC without its GPU
-		// Saved output does not show that GPUs are hidden, and has no list of AMD's.
-		all = append(all, fleetFault{name: "a GPU absent", isShown: p.Hidden == nil && !p.GPU.AMD, omit: func(p *Platform) {
+		// Saved output does not show that GPUs are hidden.
+		all = append(all, fleetFault{name: "a GPU absent", isShown: p.Hidden == nil, omit: func(p *Platform) {
 			for i, s := range p.Slots {
 				p.Slots[i].GPUs = sliceutil.Filter(s.GPUs, func(a string) bool { return withDomain(a) != gpus[len(gpus)-1] })
 				p.Slots[i].Deep = s.Deep || len(s.GPUs) > 0 && len(s.NICs) > 0 && p.Slots[i].GPUs == nil // its switch stays

@@ -1,0 +1,48 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"busbw/coordinator/profile"
+)
+
+// A list that no other node contradicts may be an excerpt, so it neither passes nor fails.
+func TestSavedGPUsAgainstAProfile(t *testing.T) {
+	p := &profile.Profile{Name: "four", GPUs: &profile.GPUs{Count: 4, Product: server}}
+	for counts, want := range map[string]string{"4": "p", "3": "u", "333": "uuu", "43": "pf", "4483": "pppf"} {
+		if got := savedStatuses(t, machinesOf(server, counts, "aaaa", false), p); got != want {
+			t.Errorf("%s GPUs: statuses %s, expected %s", counts, got, want)
+		}
+	}
+}
+
+func TestSavedModelsOfNICs(t *testing.T) {
+	for third, want := range map[string]string{"MT4129": "ppp", "MT4123": "ppu"} {
+		var text strings.Builder
+		for i, model := range []string{"MT4129", "MT4129", third} {
+			fmt.Fprintf(&text, "==> node%d <==\nCA 'mlx5_0'\n\tCA type: %s\n\tPort 1:\n\t\tState: Active\n\t\tRate: 200\n", i, model)
+		}
+		if got := statusesInText(t, text.String(), nil); got != want {
+			t.Errorf("%s: statuses %s, expected %s", third, got, want)
+		}
+	}
+}
+
+func TestSavedGPUsOnTheBus(t *testing.T) {
+	const gpu = "%d1:00.0 Processing accelerators: Advanced Micro Devices, Inc. [AMD/ATI] Aqua Vanjaram [Instinct MI300X]\n" +
+		"\t\tLnkCap:\tPort #0, Speed 32GT/s, Width x16\n\t\tLnkSta:\tSpeed 32GT/s, Width x16\n\n"
+	for counts, want := range map[string]string{"888": "ppp", "887": "ppu", "881": "ppu", "221": "ppp"} {
+		var text strings.Builder
+		for i, count := range counts {
+			fmt.Fprintf(&text, "==> node%d <==\n", i)
+			for n := range count - '0' {
+				fmt.Fprintf(&text, gpu, n)
+			}
+		}
+		if got := statusesInText(t, text.String(), nil); got != want {
+			t.Errorf("%s GPUs: statuses %s, expected %s", counts, got, want)
+		}
+	}
+}
