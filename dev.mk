@@ -63,7 +63,7 @@ test-no-namespaces: needs-test ## ci-user where user namespaces are denied, and 
 # Each part also runs alone. PARTS=… selects some, with the same table at the end.
 PARTS := race nocgo test-no-namespaces test-histories-more faults test-ssh-outages test-releases \
   test-large-watch test-large-soak test-large-accept \
-  test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept \
+  test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept test-defaults-data rdma-budget \
   test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
   test-packages test-image test-dockerfile arm64 test-slurm test-kubernetes test-kubelet page
 .PHONY: test-release
@@ -85,7 +85,7 @@ test-all: ## the long forms of all tests; as root also those in network namespac
 # After make test, AFTER_TEST=1 leaves out the tests that are the same with and without -short. This sets $tests, and $@ to the packages.
 SELECT_LONG = set -ef; list=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),". $$(go list ./...)"); set -- $$list; tests=$$1; shift
 test-long:
-	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -skip '^TestHistories' $$(printf '%s\n' "$$@" | grep -v /e2e)
+	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -skip '^TestHistoriesOf' $$(printf '%s\n' "$$@" | grep -v /e2e)
 
 SKIP :=
 test-e2e:
@@ -238,12 +238,15 @@ test-nodes-rest: ## the other tests of whole machines, on every platform (root)
 	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|^Test(Rate)?Faults$$'
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
-.PHONY: test-defaults test-defaults-accept test-defaults-small
+.PHONY: test-defaults test-defaults-accept test-defaults-data test-defaults-small
 test-defaults: ## run and accept without tuning flags on two fake HGX H100 nodes (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 3h -v -run TestDefaults -defaults
 
 test-defaults-accept: ## accept without tuning flags on two fake HGX H100 nodes (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 55m -v -run TestDefaults/accept -defaults
+
+test-defaults-data: ## run without tuning flags on two fake HGX H100 nodes, with real data (root)
+	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -vet=off -timeout 55m -v -run TestDefaults/data -defaults
 
 # Most of its time goes to the sweeps.
 test-defaults-small: ## the first commands and their next steps, without tuning flags, on each small machine and cluster (root)
@@ -304,12 +307,19 @@ test-mutations: ## how many of FAULTS random one-line faults the quick tests cat
 	go test -vet=off ./.ci/mutate
 	go run ./.ci/mutate -seed $(SEED) -n $(FAULTS) $(MUTATE)
 
+# The other targets only replay the fuzzers' seeds.
+.PHONY: test-fuzz
+FUZZ ?= .
+FUZZTIME ?= 3s
+test-fuzz: ## each fuzzer whose file or name matches FUZZ, for FUZZTIME
+	.ci/fuzz '$(FUZZ)' $(FUZZTIME)
+
 # A history runs one goroutine at a time, and a second CPU only adds wake-ups.
 .PHONY: test-histories test-histories-more
 FIRST_SEED ?= 1
 SEEDS ?= 10000
 test-histories: ## the rules for verdicts, on SEEDS random histories of each command
-	go test -count=1 -vet=off -timeout 0 -cpu 1 -run '^TestHistories' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
+	go test -count=1 -vet=off -timeout 0 -cpu 1 -run '^TestHistoriesOf' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
 
 .PHONY: test-unsteady
 TRIALS ?= 200
@@ -384,7 +394,7 @@ bench-rdma: ## speed beside perftest
 
 # As root, with valgrind (docs/evidence/speed.md). -o keeps the symbols, which go test otherwise strips.
 .PHONY: rdma-budget
-rdma-budget: ## instructions and system calls for each message over queue pairs (root)
+rdma-budget: needs-budget ## instructions and system calls for each message over queue pairs (root)
 	BUSBW_BUDGET=1 go test -count=1 -v -o bin/rdma.test -run TestBudget ./rdma
 
 # Only collectives has code for each architecture. The golden files hold floating-point results, which arm64 rounds differently.
@@ -458,7 +468,7 @@ map: ## renew the picture of the packages in docs/design.md
 
 help-all:
 	@awk -F ':.*## ' -v parts=' test-release $(PARTS) ' '/^[a-z0-9-]+:.*## / { g = index(parts, " " $$1 " ") ? 2 : \
-	  $$1 ~ /^(ci-.*|lint|apidiff|test-all)$$/ ? 1 : $$1 ~ /^test-/ ? 3 : $$1 ~ /^(bench-.*|scale|kernels|rdma-budget|plan-proof)$$/ ? 4 : 5; \
+	  $$1 ~ /^(ci-.*|lint|apidiff|test-all)$$/ ? 1 : $$1 ~ /^test-/ ? 3 : $$1 ~ /^(bench-.*|scale|kernels|plan-proof)$$/ ? 4 : 5; \
 	  row = sprintf("  %-21s %s\n", $$1, $$2); text[g] = $$1 == "test-release" ? row text[g] : text[g] row } \
 	  END { n = split("Test before a merge (bash .ci/run),Test before a release,Other tests,Measure,Generate and fetch", title, ","); \
 	  for (g = 1; g <= n; g++) printf "\n%s:\n%s", title[g], text[g] }' dev.mk

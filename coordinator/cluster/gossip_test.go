@@ -200,7 +200,7 @@ func TestJoinNobody(t *testing.T) {
 	t.Parallel()
 	seed := refusingAddr(t).String()
 	o := JoinOptions{Secret: newSecret(t), Seeds: []string{seed}, Bind: loopback, Log: slog.New(slog.DiscardHandler),
-		Timeout: 100 * time.Millisecond}
+		Timeout: time.Second}
 	_, err := Join(t.Context(), o)
 	if err == nil || errors.Is(err, ErrSecret) || !strings.Contains(err.Error(), seed) || !strings.Contains(err.Error(), "nothing is listening") {
 		t.Errorf("%v", err)

@@ -30,14 +30,31 @@ func Missing(t testing.TB, format string, args ...any) {
 // All skips all tests of a package if .ci/count-skips will report that. Otherwise, and in CI, the package fails: go test would
 // print only "ok". It is for TestMain, and ends the process.
 func All(reason, remedy string) {
-	names, err := exec.Command(os.Args[0], "-test.list=^(Test|Fuzz|Example)").Output()
+	tests, err := countTests()
 	if err != nil || inCI() || os.Getenv(countVariable) == "" {
 		log.Fatalf("no test of this package can run: %s. %s", reason, remedy)
 	}
-	count(strings.Count(string(names), "\n"), reason)
+	count(tests, reason)
 	count(1, lastLineMark+reason+". "+remedy)
 	fmt.Println("testing: warning: no tests to run\nskipped:", reason) // go test then marks the package [no tests to run]
 	os.Exit(0)
+}
+
+// AllBut runs only one test of a package, and counts the others as skipped. It is for TestMain, and ends the process.
+func AllBut(m *testing.M, test, reason string) {
+	flag.Parse()
+	if isListing := flag.Lookup("test.list").Value.String() != ""; !isListing {
+		tests, _ := countTests()
+		count(max(0, tests-1), reason)
+		fmt.Println("skipped:", reason)
+	}
+	_ = flag.Set("test.run", "^"+test+"$") // the flag exists
+	os.Exit(m.Run())
+}
+
+func countTests() (int, error) {
+	names, err := exec.Command(os.Args[0], "-test.list=^(Test|Fuzz|Example)").Output()
+	return strings.Count(string(names), "\n"), err
 }
 
 // NeedRoot skips a test for other users. It does so in CI too, which runs the quick tests both with and without root.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -34,9 +33,7 @@ func TestMain(m *testing.M) {
 	Enter()
 	skiptest.NeverCache()
 	if os.Getenv("BUSBW_NODES") == "" {
-		fmt.Println("skipped: make test-nodes runs the tests on fake machines")
-		_ = flag.Set("test.run", "^TestHooksMatchTheSources$") // the one test that needs none; the flag exists
-		os.Exit(m.Run())
+		skiptest.AllBut(m, "TestHooksMatchTheSources", "make test-nodes runs the tests on fake machines")
 	}
 	hosttest.Isolate(m, hosttest.Machine)
 	var code int

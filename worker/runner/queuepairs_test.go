@@ -358,7 +358,7 @@ func TestHostBuffersThatCannotBeRegistered(t *testing.T) {
 	r := nodeOnFourPorts(t)
 	var limit unix.Rlimit
 	if unix.Getrlimit(unix.RLIMIT_MEMLOCK, &limit) != nil || limit.Cur < 8<<20 {
-		t.Skip("too little locked memory for the links")
+		skiptest.Missing(t, "too little locked memory for the links")
 	}
 	reopenAndJoin(t, r)
 	g, apart := &r.ranks[0].slots.out, r.active
