@@ -21,6 +21,7 @@ type ncclFit struct {
 	machine    *Machine
 	system     ncclmodel.System
 	lineRates  *ncclmodel.System // bounds the predictions; nil if the measurements exceed it
+	stated     *ncclmodel.System // the line rates of the description, whatever pair tests show
 	original   *ncclmodel.System // the one that was measured, if system is another design
 	covariance matrix            // of the logarithms of the fitted constants
 	points     []ncclPoint
@@ -31,6 +32,7 @@ type ncclFit struct {
 
 	guessed      [linkCount]bool // the line rate is not stated
 	hasPairTests bool
+	hasOtherHost bool             // than the design that was measured
 	explaining   [linkCount]Range // GB/s, as link.gbps: the rates that explain the measurements
 	rivals       []*ncclFit
 
@@ -174,6 +176,8 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 		return err
 	}
 	c.GPU = cmp.Or(c.GPU, measured.GPU)
+	c.SHARP.Yes = c.SHARP.Yes || f.needsSHARP(c) // checkLike warns of it
+	f.stated = c.lineRates()
 	if pairs.gbps.isSet() {
 		c.NIC.GBps = pairs.gbps.scaled(float64(pairs.ports) / float64(c.NICs) / pairEfficiency)
 		f.assumed = append(f.assumed, "the network's rate is "+pairs.String())
@@ -190,6 +194,7 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 	}
 	f.machine, f.system = c.Described(), c.NCCLSystem()
 	f.fitLikeliest()
+	f.fitWithinPorts()
 	f.setResiduals()
 	lineRates.GPU, f.lineRates = f.system.GPU, lineRates
 	for _, p := range f.points {
@@ -212,10 +217,12 @@ func (f *ncclFit) setResiduals() {
 func (f ncclFit) appliedTo(other Cluster, measured *Cluster) *ncclFit {
 	f.rivals = sliceutil.Map(f.rivals, func(rival *ncclFit) *ncclFit { return rival.appliedTo(other, measured) })
 	other.GPU = cmp.Or(other.GPU, f.machine.GPU)
+	f.stated = other.lineRates()
 	start, fitted := f.machine.NCCLSystem(), f.system
 	other.NIC.GBps = other.NIC.GBps.scaled(start.NICGBps / measured.NCCLSystem().NICGBps) // pair tests replace the rate
 	f.lineRates = other.lineRates()
 	other.NVLink.GBps = cmp.Or(other.NVLink.GBps, f.machine.NVLink.GBps)
+	f.hasOtherHost = !f.machine.hasHostOf(&other)
 	f.machine, f.system, f.original = other.Described(), other.NCCLSystem(), &fitted
 	f.system.OnTwo, f.lineRates.GPU = fitted.OnTwo, f.system.GPU
 	f.system.NVLinkGBps *= fitted.NVLinkGBps / start.NVLinkGBps // the fit corrects a guessed rate
@@ -225,6 +232,7 @@ func (f ncclFit) appliedTo(other Cluster, measured *Cluster) *ncclFit {
 			*constant *= *to[i] / *from[i]
 		}
 	}
+	f.capNetwork()
 	for l := range linkCount {
 		f.explaining[l] = f.explaining[l].scaled(l.gbps(&f.system) / l.gbps(&fitted))
 	}

@@ -51,6 +51,7 @@ func (f *ncclFit) predictAlone(op collectives.Op, asked int64, nodes int, g nccl
 	}
 	system := f.system
 	system.Group, system.Leaf.Placement = g, cmp.Or(system.Leaf.Placement, ncclmodel.Packed)
+	system.HostMeasured = f.measuredHost(nodes)
 	model := system.Predict(op, p.Bytes, nodes)
 	p.Algorithm, p.Terms = model.Choice.String(), ncclTerms(model.Shares)
 	runs := f.runsLike(op, nodes)
@@ -68,7 +69,8 @@ func (f *ncclFit) predictAlone(op collectives.Op, asked int64, nodes int, g nccl
 		correction *= 1 - unlike
 		novelty = min(1, max(unlike, doublings(nearest[0].Nodes, nodes)/trustedDoublings, doublings(nodes, runs[0][0].Nodes)))
 	}
-	if len(runs) > 0 && f.original != nil && f.original.Estimate(op, p.Bytes, nodes) != f.system.Estimate(op, p.Bytes, nodes) {
+	isOtherDesign := f.original != nil && f.original.Estimate(op, p.Bytes, nodes) != f.system.Estimate(op, p.Bytes, nodes)
+	if len(runs) > 0 && isOtherDesign {
 		novelty, p.Extrapolated = 1, append(p.Extrapolated, "this design was not measured")
 	}
 	own := math.Hypot(math.Log1p(minUncertainty), f.deviation(system, &p, model.Seconds))
@@ -84,15 +86,25 @@ func (f *ncclFit) predictAlone(op collectives.Op, asked int64, nodes int, g nccl
 	if op == collectives.SendRecv && hasMoreRanks && cmp.Or(g.Domains, system.Domains(nodes)) > 1 {
 		p.High = max(p.High, p.High*model.Shares.Latency+ncclmodel.OneChannelSeconds(p.Bytes))
 	}
+	if hasMoreRanks || isOtherDesign {
+		f.boundByRing(&p, g)
+	}
 	p.boundBy(f.lineRates, g)
 	if novelty == 1 {
 		p.Note = model.Note
 	}
-	if from, to := f.erraticSizes(op); len(runs) > 0 && asked >= from/2 && asked/2 <= to && to > 0 {
-		p.Note = fmt.Sprintf("the measurements of %s are erratic between %s and %s: a larger size took much less time than a smaller; "+
-			"ranges are wide there", op, textfmt.Size(from), textfmt.Size(to))
+	if len(runs) > 0 {
+		f.noteErraticSizes(&p, asked)
 	}
 	return p, nil
+}
+
+// noteErraticSizes explains the range of p if the measurements near its size are erratic.
+func (f *ncclFit) noteErraticSizes(p *Prediction, asked int64) {
+	if from, to := f.erraticSizes(p.Op); asked >= from/2 && asked/2 <= to && to > 0 {
+		p.Note = fmt.Sprintf("the measurements of %s are erratic between %s and %s: a larger size took much less time than a smaller; "+
+			"ranges are wide there", p.Op, textfmt.Size(from), textfmt.Size(to))
+	}
 }
 
 // runsLike returns the runs of op that a prediction for nodes rests on: that of the same nodes, the two around it, or

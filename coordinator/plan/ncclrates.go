@@ -67,10 +67,14 @@ func (f *ncclFit) peaks() []ncclPoint {
 
 func (f *ncclFit) domainsOf(p *ncclPoint) int { return p.on(&f.system).Domains(p.Nodes) }
 
+// minRateBytes is the smallest size whose time says something about a rate.
+const minRateBytes = 1 << 20
+
 // peaksOn returns the peaks within one domain, or those that cross the network. It omits sizes too small to show a rate.
 func (f *ncclFit) peaksOn(l link) []ncclPoint {
-	const minBytes = 1 << 20
-	return sliceutil.Filter(f.peaks(), func(p ncclPoint) bool { return p.Bytes >= minBytes && (f.domainsOf(&p) > 1) == (l == networkLink) })
+	return sliceutil.Filter(f.peaks(), func(p ncclPoint) bool {
+		return p.Bytes >= minRateBytes && (f.domainsOf(&p) > 1) == (l == networkLink)
+	})
 }
 
 // twoDomainAlgorithms returns what NCCL may run for a large all_reduce on two domains, if that makes a difference.

@@ -66,6 +66,7 @@ func (f *ncclFit) coverLargerSizes(p *Prediction) {
 		return
 	}
 	fastest := f.system
+	fastest.HostMeasured = f.measuredHost(p.Nodes)
 	for l := range linkCount {
 		fastest = f.withRate(fastest, l, f.plausibleRates(l).High/l.gbps(&f.system))
 	}

@@ -106,7 +106,7 @@ const (
 func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, bytes int64, nodes int) Prediction {
 	likely, slow := *s, *s
 	switch {
-	case s.GPU == PCIe && s.Path == 0:
+	case s.GPU == PCIe && s.Path == 0 && !s.HostMeasured:
 		likely.Path, slow.Path = PeerAccess, ThroughHost
 	case s.Leaf.Placement == "" && s.Leaf.Nodes > 0:
 		likely.Leaf.Placement, slow.Leaf.Placement = Packed, Scattered
@@ -133,7 +133,7 @@ func (s *System) interval(p *parameters, errs *errorModel, op collectives.Op, by
 		t := other.estimate(p, op, bytes, nodes).Seconds
 		fast, slow = min(fast, t), max(slow, t)
 	}
-	if s.GPU == PCIe && s.Path == ThroughHost {
+	if s.GPU == PCIe && s.Path == ThroughHost && !s.HostMeasured {
 		good, poor := *p, *p
 		good.hostRate, poor.hostRate = p.hostRate*hostSpread, p.hostRate/hostSpread
 		fast, slow = min(fast, s.estimate(&good, op, bytes, nodes).Seconds), max(slow, s.estimate(&poor, op, bytes, nodes).Seconds)
@@ -236,6 +236,15 @@ func (s *System) LeastTime(op collectives.Op, bytes int64, nodes int) float64 {
 		ns = max(ns, j.leastVolume(op, j.leafRanks)/j.uplinks())
 	}
 	return ns * float64(bytes) / 1e9
+}
+
+// LeastRingTime returns the seconds that the NICs need for a ring at line rate. It is 0 where NCCL has an algorithm that sends less.
+func (s *System) LeastRingTime(op collectives.Op, bytes int64, nodes int) float64 {
+	j := s.job(nodes)
+	if j.domains <= 2 || isP2P(op) || op == collectives.AllReduce && j.SHARP {
+		return 0
+	}
+	return j.ringVolume(op) / j.network() * float64(bytes) / 1e9
 }
 
 // leastVolume returns the bytes that must enter or leave a part of the ranks, per byte of the collective.

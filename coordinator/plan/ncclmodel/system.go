@@ -94,6 +94,8 @@ type System struct {
 	Links      Links
 	OnTwo      TwoDomains
 	Group      Group // the zero value is all ranks of the job
+
+	HostMeasured bool // the rate between GPUs was fitted to this host, so the interval need not cover other hosts or paths
 }
 
 // TwoDomains is the algorithm of a large all_reduce on two NVLink domains, where a tree sends about half of a ring's bytes
