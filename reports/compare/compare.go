@@ -199,14 +199,18 @@ func caseKey(r *record.Result) string {
 }
 
 // roundedBytes returns the size that an imported record was run with. For operations with a block per rank,
-// nccl-tests rounds each block down to 16 bytes, so the printed size depends on the rank count. Of the possible
+// nccl-tests rounds each block down, so the printed size depends on the rank count. Of the possible
 // original sizes, roundedBytes returns the one divisible by the highest power of two.
 func roundedBytes(r *record.Result) int64 {
 	op, err := collectives.ParseOp(r.Op)
 	if err != nil || !op.Blocked() || r.Stated == nil || r.Asked > 0 || r.Bytes <= 0 || r.Ranks < 2 {
 		return r.RequestedBytes()
 	}
-	last := r.Bytes + 16*int64(r.Ranks) - 1
+	ranks, alignment := int64(r.Ranks), int64(16)
+	for r.Bytes%ranks == 0 && r.Bytes/ranks%alignment != 0 { // older versions round to whole elements
+		alignment /= 2
+	}
+	last := r.Bytes + min(alignment*ranks, r.Bytes) - 1
 	for bit := 62; bit > 0; bit-- {
 		if n := last >> bit << bit; n >= r.Bytes {
 			return n

@@ -335,7 +335,7 @@ func TestSizesRoundedToRanks(t *testing.T) {
 		want  int64
 	}{
 		{"all_gather", 24, 1048320, 1 << 20}, {"all_gather", 8, 1 << 20, 1 << 20}, {"alltoall", 3, 48, 64},
-		{"all_gather", 24, 127925952, 127926272},
+		{"all_gather", 24, 127926144, 127926272}, {"alltoall", 8, 96, 96}, {"alltoall", 8, 4, 4},
 		{"all_reduce", 24, 1048320, 1048320}, {"all_gather", 2, 96, 96},
 	} {
 		r := record.Result{Op: c.op, Ranks: c.ranks, Bytes: c.bytes, Stated: &record.Stated{}}
@@ -559,7 +559,7 @@ func TestKnownOriginalSizes(t *testing.T) {
 		"not rounded":           {ofBytes(1024), "1024"},
 		"47 B below":            {ofBytes(977), "1024"},
 		"48 B are three blocks": {ofBytes(976), "992"},
-		"two ranks":             {ofRanks(2), "1024"},
+		"two ranks":             {func(r *record.Result) { r.Ranks, r.Bytes = 2, 1001 }, "1024"},
 		"one rank":              {func(r *record.Result) { r.Ranks, r.Bytes = 1, 1020 }, "1020"},
 		"no size":               {ofBytes(0), "0"},
 		"no blocks":             {ofOp("all_reduce"), "1008"},
@@ -664,5 +664,19 @@ func TestWhichSideIsWarnedOfMPI(t *testing.T) {
 		c.b.Time = time.Time{}
 		got.warnOfConfounders([]Side{{"a", records{c.a}}, {"b", records{c.b}}})
 		expectListed(t, name, c.want, fmt.Sprintf("%.1s", got.Warnings))
+	}
+}
+
+// Older versions of nccl-tests round a block to whole elements, not to 16 B.
+func TestDoubledSizesKeepTheirRows(t *testing.T) {
+	for ranks := int64(2); ranks <= 80; ranks++ {
+		for alignment := int64(1); alignment <= 16; alignment *= 2 {
+			for asked := int64(8); asked <= 1<<20; asked *= 2 {
+				r := record.Result{Op: "alltoall", Ranks: int(ranks), Bytes: asked - asked%(alignment*ranks), Stated: &record.Stated{}}
+				if got := roundedBytes(&r); r.Bytes > 0 && got != asked {
+					t.Fatalf("%d ranks print %d B for %d B, which is in the row of %d B", ranks, r.Bytes, asked, got)
+				}
+			}
+		}
 	}
 }
