@@ -30,7 +30,7 @@ const (
 func Metrics() []Metric { return []Metric{AutoMetric, BusbwMetric, TimeMetric} }
 
 func (m Metric) showsTime(p *Prediction) bool {
-	return m == TimeMetric || m != BusbwMetric && p.asked() < 1<<20
+	return m == TimeMetric || m != BusbwMetric && p.asked() < render.PlanBusbwFrom
 }
 
 // gridWidth bounds the lines of the default output, so that it can be pasted into a mail or a ticket.

@@ -37,6 +37,7 @@ type Advice struct {
 
 	won          []*Band
 	rules        []tunedRange
+	fresh        []Band // of the fresh launches, in which the advice is setting 1
 	caution      string
 	peak, loss   string // the largest gain and significant loss, with their sizes; from the fresh launches once there are any
 	disqualified bool
@@ -164,6 +165,7 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 		a.Why, a.disqualified = s.Out+": "+s.Why, true
 		return nil
 	}
+	a.fresh = fresh.Bands
 	var all, won []Row
 	var best, worst float64
 	for i := range fresh.Bands {

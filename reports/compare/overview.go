@@ -14,6 +14,7 @@ type Overview struct {
 	Affects    Section  // what the lines change: a sentence as its title, and the rules of a tuner file
 	MeasuredOn string   // the library, nodes and groups of a sweep
 	Sides      []string // the baseline first
+	TunerSide  int      // the index of the tuner file in Sides, or 0
 	Sections   []Section
 	Notes      []string
 }
@@ -44,6 +45,7 @@ type Change struct {
 	Change      float64
 	Interval    *[2]float64
 	Significant bool
+	Untested    bool // the launches are too few, or a side is a prediction
 	Text        string
 }
 
@@ -58,7 +60,7 @@ func (c *Comparison) Overview() *Overview {
 		r := &c.Rows[i]
 		s := o.section(r.title())
 		for side := range c.Sides {
-			s.addSpeed(side, r)
+			s.addSpeed(side, r.Bytes, &r.Cells[side])
 			if x := &r.Cells[side]; side > 0 && r.Bytes > 0 && !x.invalid() && x.Change != nil {
 				s.addChange(Change{Side: side, From: r.Bytes, To: r.Bytes, Change: *x.Change, Interval: x.Between}, r.size(), x.Verdict)
 			}
@@ -79,19 +81,38 @@ func (t *Tuning) Overview() *Overview {
 	for i := range t.Bands {
 		b := &t.Bands[i]
 		for _, e := range b.Entries {
-			if t.Settings[e.Setting].Out != "" {
-				continue
-			}
-			for j := range b.rows {
-				o.section(b.Head).addSpeed(e.Setting, &b.rows[j])
-			}
-			if e.Setting > 0 && e.Change != nil && b.From > 0 {
-				o.section(b.Head).addChange(Change{Side: e.Setting, From: b.From, To: b.To, Change: *e.Change, Interval: e.Between},
-					b.sizes(), e.Verdict)
+			if t.Settings[e.Setting].Out == "" {
+				o.section(b.Head).addEntry(e.Setting, b, &e)
 			}
 		}
 	}
+	if a := t.Advice; a != nil && a.Setting == 0 && a.fresh != nil {
+		o.addTunerFile(a)
+	}
 	return o
+}
+
+// addTunerFile adds the fresh launches of the tuner file as a side. Advised lines need none: their setting has a curve.
+func (o *Overview) addTunerFile(a *Advice) {
+	o.TunerSide = len(o.Sides)
+	o.Sides = append(o.Sides, "tuner file ("+string(a.Outcome)+")")
+	o.Notes = append(o.Notes, "the tuner file was measured after the sweep; its change is against fresh launches of the baseline")
+	for i := range a.fresh {
+		b := &a.fresh[i]
+		if s := o.section(b.Head); s != nil {
+			s.addEntry(o.TunerSide, b, b.entry(1))
+		}
+	}
+}
+
+// addEntry adds the speeds and the change of a setting in a band.
+func (s *Section) addEntry(side int, b *Band, e *Entry) {
+	for _, r := range b.rows {
+		s.addSpeed(side, r.Bytes, &r.Cells[e.Setting])
+	}
+	if side > 0 && e.Change != nil && b.From > 0 {
+		s.addChange(Change{Side: side, From: b.From, To: b.To, Change: *e.Change, Interval: e.Between}, b.sizes(), e.Verdict)
+	}
 }
 
 // section returns the section with a title, or nil.
@@ -102,9 +123,9 @@ func (o *Overview) section(title string) *Section {
 	return nil
 }
 
-func (s *Section) addSpeed(side int, r *Row) {
-	if c := &r.Cells[side]; r.Bytes > 0 && !c.invalid() && c.Seconds != nil {
-		s.Speeds = append(s.Speeds, Speed{side, r.Bytes, *c.Seconds, c.Interval, c.Busbw})
+func (s *Section) addSpeed(side int, bytes int64, c *Cell) {
+	if bytes > 0 && !c.invalid() && c.Seconds != nil {
+		s.Speeds = append(s.Speeds, Speed{side, bytes, *c.Seconds, c.Interval, c.Busbw})
 	}
 }
 
@@ -112,6 +133,10 @@ func (s *Section) addChange(c Change, sizes, verdict string) {
 	c.Significant, c.Text = verdict == Faster || verdict == Slower, sizes+": "+changeText(c.Change)
 	if c.Interval != nil {
 		c.Text += " (" + changeText(c.Interval[0]) + " to " + changeText(c.Interval[1]) + ")"
+	}
+	c.Untested = verdict == TooFew || verdict == Guessed
+	if c.Untested {
+		c.Text += ", not tested"
 	}
 	s.Changes = append(s.Changes, c)
 }

@@ -1,6 +1,11 @@
 package compare
 
-import "testing"
+import (
+	"slices"
+	"testing"
+
+	"busbw/reports/recordtest"
+)
 
 // chartsOf lists the speeds and the changes of a section.
 func chartsOf(s Section) (speeds, changes string) {
@@ -22,12 +27,12 @@ func TestChartsOfAComparison(t *testing.T) {
 		edit            func(*Row, *Cell)
 		speeds, changes string
 	}{
-		"faster":          {func(*Row, *Cell) {}, "(0 1 3 - -)(1 1 2 1..4 7)", "(1 1 1 0.5 0.4..0.6 true)"},
-		"slower":          {func(_ *Row, c *Cell) { c.Verdict = Slower }, "(0 1 3 - -)(1 1 2 1..4 7)", "(1 1 1 0.5 0.4..0.6 true)"},
-		"not significant": {func(_ *Row, c *Cell) { c.Verdict, c.Between = TooFew, nil }, "(0 1 3 - -)(1 1 2 1..4 7)", "(1 1 1 0.5 - false)"},
-		"wrong data":      {func(_ *Row, c *Cell) { c.Verdict = Wrong }, "(0 1 3 - -)", "-"},
-		"only a busbw":    {func(_ *Row, c *Cell) { c.Seconds, c.Interval, c.Change = nil, nil, nil }, "(0 1 3 - -)", "-"},
-		"no size":         {func(r *Row, _ *Cell) { r.Bytes = 0 }, "-", "-"},
+		"faster":       {func(*Row, *Cell) {}, "(0 1 3 - -)(1 1 2 1..4 7)", "(1 1 1 0.5 0.4..0.6 true)"},
+		"slower":       {func(_ *Row, c *Cell) { c.Verdict = Slower }, "(0 1 3 - -)(1 1 2 1..4 7)", "(1 1 1 0.5 0.4..0.6 true)"},
+		"untested":     {func(_ *Row, c *Cell) { c.Verdict, c.Between = TooFew, nil }, "(0 1 3 - -)(1 1 2 1..4 7)", "(1 1 1 0.5 - false)"},
+		"wrong data":   {func(_ *Row, c *Cell) { c.Verdict = Wrong }, "(0 1 3 - -)", "-"},
+		"only a busbw": {func(_ *Row, c *Cell) { c.Seconds, c.Interval, c.Change = nil, nil, nil }, "(0 1 3 - -)", "-"},
+		"no size":      {func(r *Row, _ *Cell) { r.Bytes = 0 }, "-", "-"},
 	} {
 		cell := chartedCell(2, Faster)
 		cell.Interval, cell.Busbw, cell.Change, cell.Between = &[2]float64{1, 4}, new(7.0), new(0.5), &[2]float64{0.4, 0.6}
@@ -53,4 +58,39 @@ func TestChartsOfASweep(t *testing.T) {
 	sweep.Settings[1].Out = ""
 	_, changes = chartsOf(sweep.Overview().Sections[1])
 	expectListed(t, "the second table", "(1 103 103 0 0..0 false)", changes)
+}
+
+// The fresh baseline has 8 GB/s, and that of the sweep 10.
+func TestChartsShowTheMeasuredTunerFile(t *testing.T) {
+	fresh := func(busbw ...float64) records { return steadyTrial("Tree", busbw...).Results }
+	for name, c := range map[string]struct {
+		algorithm      string
+		advised        records
+		busbw, changes []float64
+	}{
+		"confirmed":    {"Tree", fresh(14, 8), []float64{14, 8}, []float64{0.75, 0}},
+		"refuted":      {"Tree", fresh(8, 4), []float64{8, 4}, []float64{0, -0.5}},
+		"not measured": {algorithm: "Tree"},
+		"wrong data":   {algorithm: "Tree", advised: recordtest.Modify(fresh(14, 8), wrongIn(1))},
+		"lines":        {algorithm: "New", advised: fresh(14, 8)},
+	} {
+		trials := []Trial{steadyTrial("Ring", 10, 10), steadyTrial(c.algorithm, 15, 9)}
+		sweep := mustTune(t, trials, nil)
+		sweep.Advise(trials)
+		if c.advised != nil {
+			if err := sweep.Confirm(fresh(8, 8), c.advised); err != nil {
+				t.Fatal(err)
+			}
+		}
+		o := sweep.Overview()
+		s := o.section(sweep.Bands[0].Head)
+		speeds := slices.DeleteFunc(s.Speeds, func(v Speed) bool { return v.Side < len(trials) })
+		changes := slices.DeleteFunc(s.Changes, func(v Change) bool { return v.Side < len(trials) })
+		if (o.TunerSide == len(trials)) != (c.busbw != nil) || len(speeds) != len(c.busbw) || len(changes) != len(c.changes) {
+			t.Fatalf("%s: side %d has %d speeds and %d changes", name, o.TunerSide, len(speeds), len(changes))
+		}
+		for i := range speeds {
+			expectListed(t, name, listed(c.busbw[i], c.changes[i]), speeds[i].Busbw, changes[i].Change)
+		}
+	}
 }

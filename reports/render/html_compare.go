@@ -38,6 +38,7 @@ type changePoint struct {
 	Change      float64     `json:"change"`
 	Range       *[2]float64 `json:"range"`
 	Significant bool        `json:"significant"`
+	Untested    bool        `json:"untested,omitempty"`
 	Text        string      `json:"text"`
 }
 
@@ -55,7 +56,7 @@ func WriteComparison(w io.Writer, o *compare.Overview) error {
 		s := &o.Sections[i]
 		section := pageSection{Table: pageTable{Name: s.Title, Label: s.Title, Heads: s.Heads, Rows: s.Rows}, Foot: s.Foot}
 		if len(s.Speeds)+len(s.Changes) > 0 {
-			section.Chart, p.Charts = newSidesChart(s, o.Sides), true
+			section.Chart, p.Charts = newSidesChart(s, o.Sides, o.TunerSide), true
 		}
 		c.Sections = append(c.Sections, section)
 	}
@@ -82,12 +83,12 @@ func comparisonHeadline(c conclusion.Conclusion) (heading string, summary []head
 	return heading, summary
 }
 
-func newSidesChart(s *compare.Section, sides []string) *sidesChart {
+func newSidesChart(s *compare.Section, sides []string, tunerSide int) *sidesChart {
 	colors := []string{"intra", "cross", "pairs", "global", "bad", "warn"} // of style.css
 	c := &sidesChart{}
 	for i, name := range sides {
 		color := "ink"
-		if i > 0 {
+		if i > 0 && i != tunerSide { // the file follows the winners' curves, so it is dashed, as the second series of this color
 			color = colors[(i-1)%len(colors)]
 		}
 		c.Series = append(c.Series, curve{Name: name, Scope: color, Points: []curvePoint{}})
@@ -104,9 +105,22 @@ func newSidesChart(s *compare.Section, sides []string) *sidesChart {
 		c.Series[v.Side].Points = append(c.Series[v.Side].Points, p)
 	}
 	for _, v := range s.Changes {
-		c.Changes = append(c.Changes, changePoint{v.Side, v.From, v.To, v.Change, v.Interval, v.Significant, sides[v.Side] + ", " + v.Text})
+		c.Changes = append(c.Changes, changePoint{
+			Side: v.Side, From: v.From, To: v.To, Change: v.Change, Range: v.Interval,
+			Significant: v.Significant, Untested: v.Untested, Text: sides[v.Side] + ", " + v.Text,
+		})
 	}
 	return c
+}
+
+// HasInsignificant reports whether any change was tested, and is not significant.
+func (c *sidesChart) HasInsignificant() bool {
+	return slices.ContainsFunc(c.Changes, func(p changePoint) bool { return !p.Significant && !p.Untested })
+}
+
+// HasUntested reports whether any change could not be tested.
+func (c *sidesChart) HasUntested() bool {
+	return slices.ContainsFunc(c.Changes, func(p changePoint) bool { return p.Untested })
 }
 
 // HasCurves reports whether any side has a speed to draw.

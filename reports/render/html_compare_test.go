@@ -74,3 +74,25 @@ func TestComparisonPages(t *testing.T) {
 		}
 	}
 }
+
+func TestUntestedChangesAreNotCalledInsignificant(t *testing.T) {
+	for launches, untested := range map[int]bool{1: true, 5: true, 6: false} {
+		var sides []compare.Side
+		for _, trial := range sixTrials(0, "a", "b") {
+			sides = append(sides, compare.Side{Label: trial.Name, Results: trial.Results[:20*launches]})
+		}
+		c, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var b strings.Builder
+		if err := WriteComparison(&b, c.Overview()); err != nil {
+			t.Fatal(err)
+		}
+		for text, want := range map[string]bool{`"untested":true`: untested, ": not tested": untested, ": not significant": !untested} {
+			if strings.Contains(b.String(), text) != want {
+				t.Errorf("%d launches: expected %q on the page: %t", launches, text, want)
+			}
+		}
+	}
+}

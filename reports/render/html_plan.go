@@ -281,15 +281,37 @@ func busbwCell(m *record.Measurement) string {
 	if bus, ok := m.Busbw(); ok {
 		text = textfmt.PreciseRate(bus)
 	}
+	return text + extrapolationMark(m)
+}
+
+func extrapolationMark(m *record.Measurement) string {
 	if len(m.Model.Extrapolated) > 0 {
-		text += "*"
+		return "*"
 	}
-	return text
+	return ""
+}
+
+// PlanBusbwFrom is the smallest size for which a plan shows the busbw. Below it, that is near zero, and the time is shown.
+const PlanBusbwFrom = 1 << 20
+
+// gridCell returns a prediction, with its range on a second line.
+func gridCell(m *record.Measurement) string {
+	likely, ends, format := busbwCell(m), busbwRange(m), textfmt.PreciseRate
+	if m.RequestedBytes() < PlanBusbwFrom {
+		likely, ends, format = textfmt.Time(m.Stats.Median)+extrapolationMark(m), m.Expected, textfmt.Time
+	}
+	if ends == nil {
+		return likely
+	}
+	return likely + "\n" + spanText(ends, format)
 }
 
 // planGrid returns a table with the sizes down and the numbers of nodes across.
 func planGrid(series []*record.Measurement, sizes []int64, nodes []int) *pageTable {
-	t := &pageTable{Name: "Bus bandwidth", Caption: "Predicted busbw in GB/s", Heads: []string{"Size"}}
+	t := &pageTable{Name: "Bus bandwidth", Caption: "Predicted busbw in GB/s, and its range", Heads: []string{"Size"}}
+	if sizes[0] < PlanBusbwFrom {
+		t.Caption += "; time below " + textfmt.Size(PlanBusbwFrom)
+	}
 	for _, n := range nodes {
 		t.Heads = append(t.Heads, textfmt.Count(n, "node"))
 	}
@@ -299,7 +321,7 @@ func planGrid(series []*record.Measurement, sizes []int64, nodes []int) *pageTab
 	for _, m := range series {
 		row, _ := slices.BinarySearch(sizes, m.RequestedBytes())
 		column, _ := slices.BinarySearch(nodes, m.Nodes)
-		t.Rows[row][1+column] = busbwCell(m)
+		t.Rows[row][1+column] = gridCell(m)
 	}
 	return t
 }

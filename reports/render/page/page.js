@@ -63,7 +63,8 @@
       const ranges = points.some((p) => p.from < p.to);
       series.push({
         name, type: 'line', symbol: 'circle', symbolSize: 8, showAllSymbol: true, lineStyle: { color, width: ranges ? 0 : 1.5 }, itemStyle: { color }, z: 3,
-        data: points.map((p) => ({ value: [x(p), p.change], text: p.text, itemStyle: p.significant ? undefined : { color: css('card'), borderColor: color, borderWidth: 1.5 } })),
+        data: points.map((p) => ({ value: [x(p), p.change], text: p.text, symbol: p.untested ? 'triangle' : undefined,
+          itemStyle: p.significant ? undefined : { color: css('card'), borderColor: color, borderWidth: 1.5 } })),
       }, {
         name, type: 'custom', silent: true, encode: { x: 0, y: [1, 2] }, renderItem: whisker(color), data: points.filter((p) => p.range).map((p) => [x(p), ...p.range]),
       }, {
