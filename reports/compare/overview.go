@@ -62,7 +62,7 @@ func (c *Comparison) Overview() *Overview {
 		for side := range c.Sides {
 			s.addSpeed(side, r.Bytes, &r.Cells[side])
 			if x := &r.Cells[side]; side > 0 && r.Bytes > 0 && !x.invalid() && x.Change != nil {
-				s.addChange(Change{Side: side, From: r.Bytes, To: r.Bytes, Change: *x.Change, Interval: x.Between}, r.size(), x.Verdict)
+				s.addChange(Change{Side: side, From: r.Bytes, To: r.Bytes}, r.size(), x)
 			}
 		}
 	}
@@ -111,7 +111,8 @@ func (s *Section) addEntry(side int, b *Band, e *Entry) {
 		s.addSpeed(side, r.Bytes, &r.Cells[e.Setting])
 	}
 	if side > 0 && e.Change != nil && b.From > 0 {
-		s.addChange(Change{Side: side, From: b.From, To: b.To, Change: *e.Change, Interval: e.Between}, b.sizes(), e.Verdict)
+		pooled := Cell{Change: e.Change, Between: e.Between, Verdict: e.Verdict, underpowered: e.underpowered}
+		s.addChange(Change{Side: side, From: b.From, To: b.To}, b.sizes(), &pooled)
 	}
 }
 
@@ -129,12 +130,12 @@ func (s *Section) addSpeed(side int, bytes int64, c *Cell) {
 	}
 }
 
-func (s *Section) addChange(c Change, sizes, verdict string) {
-	c.Significant, c.Text = verdict == Faster || verdict == Slower, sizes+": "+changeText(c.Change)
+func (s *Section) addChange(c Change, sizes string, x *Cell) {
+	c.Change, c.Interval, c.Untested = *x.Change, x.Between, x.isUntested()
+	c.Significant, c.Text = x.Verdict == Faster || x.Verdict == Slower, sizes+": "+changeText(c.Change)
 	if c.Interval != nil {
 		c.Text += " (" + changeText(c.Interval[0]) + " to " + changeText(c.Interval[1]) + ")"
 	}
-	c.Untested = verdict == TooFew || verdict == Guessed
 	if c.Untested {
 		c.Text += ", not tested"
 	}

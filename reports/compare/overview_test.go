@@ -94,3 +94,14 @@ func TestChartsShowTheMeasuredTunerFile(t *testing.T) {
 		}
 	}
 }
+
+func TestUnderpoweredChangesAreUntested(t *testing.T) {
+	for _, underpowered := range []bool{false, true} {
+		e := judgedEntry(Same, 0.5)
+		e.underpowered = underpowered
+		sweep := sweepOfBands(bandWith(e))
+		if got := sweep.Overview().section(sweep.Bands[0].Head).Changes[0]; got.Untested != underpowered {
+			t.Errorf("underpowered %t: untested %t", underpowered, got.Untested)
+		}
+	}
+}
