@@ -69,10 +69,14 @@ func (c *census) decisive(fault *fault) (out []*record.Finding) {
 		if !isFailureOfOne || isExplained && basis == findingid.Measured {
 			continue
 		}
-		isCommonError := f.ID == findingid.RDMACounters && c.isCentral(f) // the port's speed may still set it apart
+		isCommonError := isPortError(f) && c.isCentral(f) // the port's speed may still set it apart
 		out, isExplained = append(out, f), isExplained || basis != findingid.Circumstantial && !isCommonError
 	}
 	return out
+}
+
+func isPortError(f *record.Finding) bool {
+	return f.ID == findingid.RDMACounters || f.ID == findingid.EthernetCounters
 }
 
 // isOwn reports whether only its node can explain a failure. nodes counts those that have it on the same device.
@@ -94,6 +98,9 @@ func (c *census) isOwn(f *record.Finding, nodes int) bool {
 	case id.Kind != findingid.Node:
 		// The finding is not about the node's hardware, or its id is from a later release.
 		return false
+	case f.State == record.WrongCopy:
+		// Wrong data needs no comparison, and no other job causes it. If every node has it, the cause is their image or firmware.
+		return isOneOrNotAll(max(1, nodes), c.tested.nodes)
 	case id.Basis == findingid.Measured:
 		// A test that fails on the same device of most nodes points to their design or their settings.
 		return c.isSlowItself(f) && isOneOrAtMostHalf(nodes, c.measured)
@@ -119,7 +126,7 @@ func (c *census) isOwnLink(f *record.Finding) bool {
 	switch {
 	case f.State == record.PortInit && c.tested.nodes == 1: // no other node shows that a subnet manager runs
 		return false
-	case f.ID == findingid.RDMACounters && c.busy[f.Node]: // they also rise when a job's peer fails
+	case isPortError(f) && c.busy[f.Node]: // they also rise when a job's peer fails
 		return false
 	}
 	return !c.isCentral(f)

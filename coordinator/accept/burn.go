@@ -2,12 +2,10 @@ package accept
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -23,13 +21,8 @@ type BurnReading struct {
 	After        time.Duration // since the soak began
 }
 
-// burnWindow is the number of consecutive readings whose median is a sustained rate. It is our choice.
-const burnWindow = 9
-
-// These are our choice too.
+// These values are our choice.
 const (
-	// earlyReadings have a GPU's early rate as their median. The first alone may precede the power cap.
-	earlyReadings = 3
 	// maxFall is the share of its early rate that a GPU may lose with its boost, as it warms up.
 	maxFall = 0.15
 	// maxLagAtTarget is how far below its peers a desktop card only warns, if it holds its temperature target.
@@ -48,10 +41,7 @@ type burnKey struct{ node, device string }
 type burnedGPU struct {
 	first, wrong BurnReading // wrong is the first with a wrong result
 	readings     int
-	recent       []float64     // the last burnWindow rates
-	sustained    float64       // the lowest median of a window, in GFLOP/s; 0: no rate
-	slowestAfter time.Duration // the end of that window
-	early        float64       // GFLOP/s
+	rates        rateHistory
 
 	throttle, temperature, clock checkTally
 }
@@ -72,19 +62,8 @@ func (l *BurnLog) Add(r BurnReading) {
 	if r.Wrong > 0 && g.wrong.Wrong == 0 {
 		g.wrong = r
 	}
-	if !(r.GFLOPS > 0) {
-		return
-	}
-	full := len(g.recent) == burnWindow
-	if full {
-		g.recent = slices.Delete(g.recent, 0, 1)
-	}
-	g.recent = append(g.recent, r.GFLOPS)
-	if len(g.recent) <= earlyReadings {
-		g.early = stats.Median(g.recent)
-	}
-	if median := stats.Median(g.recent); !full || median < g.sustained {
-		g.sustained, g.slowestAfter = median, r.After
+	if r.GFLOPS > 0 {
+		g.rates.add(timedRate{r.GFLOPS, r.After})
 	}
 }
 
@@ -92,8 +71,8 @@ func (l *BurnLog) Add(r BurnReading) {
 func (l *BurnLog) Findings() (out []record.Finding) {
 	rates := map[string][]float64{}
 	for _, g := range l.gpus {
-		if g.sustained > 0 {
-			rates[g.first.Kind] = append(rates[g.first.Kind], g.sustained)
+		if sustained := g.rates.sustained(); sustained > 0 {
+			rates[g.first.Kind] = append(rates[g.first.Kind], sustained)
 		}
 	}
 	typical := map[string]float64{}
@@ -103,6 +82,7 @@ func (l *BurnLog) Findings() (out []record.Finding) {
 	for _, g := range l.gpus {
 		rate := g.rateFinding(typical[g.first.Kind], len(rates[g.first.Kind]))
 		g.judgeFall(&rate)
+		g.judgeDips(&rate)
 		out = append(out, g.resultFinding(), rate)
 	}
 	return out
@@ -126,22 +106,26 @@ func (g *burnedGPU) resultFinding() record.Finding {
 	return f
 }
 
+const burnSource = "FP32 multiply-adds"
+
 // rateFinding compares the GPU's sustained rate with the typical one of the peers, which include it.
 func (g *burnedGPU) rateFinding(typical float64, peers int) record.Finding {
 	const e = straggler.GPUCompute
 	f := record.Finding{ID: findingid.GPUCompute, Verdict: record.Pass, Node: g.first.Node, Subject: "compute rate, " + g.first.Device}
 	f.Device = g.device()
-	if g.sustained == 0 {
+	sustained := g.rates.sustained()
+	if sustained == 0 {
 		f.Verdict, f.Got, f.Want = record.Unknown, "no timing", "a measurement"
 		return f
 	}
-	got, limit := textfmt.Distinct(g.sustained/1e3, e.Limit(typical)/1e3)
+	got, limit := textfmt.Distinct(sustained/1e3, e.Limit(typical)/1e3)
 	f.Got = got + " TFLOP/s"
-	f.Evidence = []record.Evidence{{
-		From:  "FP32 multiply-adds",
-		Value: fmt.Sprintf("lowest median of %s, after %s", textfmt.Count(len(g.recent), "reading"), g.slowestAfter.Round(time.Second)),
-	}}
-	f.Measured = record.Measured{Test: "compute rate", Unit: "TFLOP/s", Part: g.first.Device, Value: g.sustained / 1e3,
+	basis := "median of " + textfmt.Count(g.rates.count, "reading")
+	if lasting := g.rates.lasting; sustained == lasting.gflops {
+		basis = fmt.Sprintf("lowest rate that lasted %s, after %s", lastingTime, lasting.after.Round(time.Second))
+	}
+	f.Evidence = []record.Evidence{{From: burnSource, Value: basis}}
+	f.Measured = record.Measured{Test: "compute rate", Unit: "TFLOP/s", Part: g.first.Device, Value: sustained / 1e3,
 		ID: record.ComputeTest}
 	if peers < 2 {
 		f.Want = "no limit is known, and there is no other such GPU to compare"
@@ -149,10 +133,15 @@ func (g *burnedGPU) rateFinding(typical float64, peers int) record.Finding {
 	}
 	f.Measured.Limit, f.Measured.Relative = e.Limit(typical)/1e3, true
 	_, median := textfmt.Distinct(e.Limit(typical)/1e3, typical/1e3)
-	f.Want = fmt.Sprintf("at least %s TFLOP/s: %.0f %% below the median of %d such GPUs, %s TFLOP/s", limit, 100*e.Margin(), peers, median)
-	if e.Slow(g.sustained, typical) {
+	which := "median"
+	if peers == 2 {
+		which = "faster"
+	}
+	f.Want = fmt.Sprintf("at least %s TFLOP/s: %.0f %% below the %s of %d such GPUs, %s TFLOP/s",
+		limit, 100*e.Margin(), which, peers, median)
+	if e.Slow(sustained, typical) {
 		f.Verdict, f.Remedy = record.Fail, slowGPURemedy
-		if g.throttle.holdsTarget() && g.sustained >= (1-maxLagAtTarget)*typical {
+		if g.throttle.holdsTarget() && sustained >= (1-maxLagAtTarget)*typical {
 			f.Verdict = record.Warn
 		}
 	}
@@ -164,17 +153,34 @@ const slowGPURemedy = "check the GPU's cooling, power limit and clocks (nvidia-s
 
 // judgeFall compares a GPU that keeps up with its peers with its own early rate: it may have none, or all may have slowed down.
 func (g *burnedGPU) judgeFall(f *record.Finding) {
-	limit := (1 - maxFall) * g.early
-	if f.Verdict != record.Pass || g.sustained >= limit {
+	if f.Verdict != record.Pass || g.rates.sustained() >= (1-maxFall)*g.rates.early() {
 		return
 	}
-	f.Verdict, f.Remedy = record.Warn, slowGPURemedy
+	warnOfOwnRate(f, g.rates.sustained(), g.rates.early(), "early")
 	if g.throttle.hasLastingFailure() {
 		f.Verdict = record.Fail
 	}
-	got, want := textfmt.Distinct(g.sustained/1e3, limit/1e3)
-	f.Got = got + " TFLOP/s"
-	f.Want = fmt.Sprintf("at least %s TFLOP/s: %.0f %% below its own early rate, %s TFLOP/s",
-		want, 100*maxFall, textfmt.PreciseRate(g.early/1e3))
-	f.Measured.Limit, f.Measured.Relative = limit/1e3, true
+}
+
+// judgeDips names a GPU that was slow at times, but never for long.
+func (g *burnedGPU) judgeDips(f *record.Finding) {
+	usual := g.rates.median()
+	dips := g.rates.dipsBelow((1 - maxFall) * usual)
+	if f.Verdict != record.Pass || dips == 0 {
+		return
+	}
+	warnOfOwnRate(f, g.rates.medianOfSlowest(dips), usual, "usual")
+	f.State = record.SlowAtTimes
+	f.Got += fmt.Sprintf(" in %d of %d readings, but not seen to last", dips, g.rates.count)
+	f.Evidence = []record.Evidence{{From: burnSource, Value: "median of the slow readings"}}
+}
+
+// warnOfOwnRate makes f a warning that a GPU has fallen to gflops, from its own rate of that name.
+func warnOfOwnRate(f *record.Finding, gflops, own float64, name string) {
+	m := &f.Measured
+	m.Value, m.Limit, m.Relative = gflops/1e3, (1-maxFall)*own/1e3, true
+	got, want := textfmt.Distinct(m.Value, m.Limit)
+	f.Verdict, f.Got, f.Remedy = record.Warn, got+" TFLOP/s", slowGPURemedy
+	f.Want = fmt.Sprintf("at least %s TFLOP/s: %.0f %% below its own %s rate, %s TFLOP/s",
+		want, 100*maxFall, name, textfmt.PreciseRate(own/1e3))
 }

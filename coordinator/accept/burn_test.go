@@ -2,7 +2,10 @@ package accept
 
 import (
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +23,7 @@ func TestBurnLog(t *testing.T) {
 	}{
 		{"healthy", 8, 50, func(int, *BurnReading) {}, nil},
 		{"5 % slower", 8, 50, func(_ int, r *BurnReading) { r.GFLOPS *= 0.95 }, nil},
-		{"single slow readings", 8, 50, func(n int, r *BurnReading) { r.GFLOPS /= float64(1 + stats.Bit(n%7 == 0)) }, nil},
+		{"two slow readings", 8, 50, func(n int, r *BurnReading) { r.GFLOPS /= float64(1 + stats.Bit(n%30 == 0)) }, nil},
 		{"another model", 8, 50, func(_ int, r *BurnReading) { r.Kind, r.GFLOPS = "A100", 13000 }, nil},
 		{"slow", 8, 50, func(_ int, r *BurnReading) { r.GFLOPS *= 0.85 }, []string{"fail gpu-compute"}},
 		{"one of two, briefly", 2, 2, func(_ int, r *BurnReading) { r.GFLOPS *= 0.85 }, []string{"fail gpu-compute"}},
@@ -32,6 +35,7 @@ func TestBurnLog(t *testing.T) {
 		for round := range c.rounds {
 			for gpu := range c.gpus {
 				r := BurnReading{Node: "n0", Device: fmt.Sprint("GPU ", gpu), Kind: "H100", GFLOPS: 44000 + 100*float64(gpu), Threads: 270336}
+				r.After = time.Duration(round) * 2 * time.Second
 				if gpu == 1 {
 					c.change(round, &r)
 				}
@@ -55,23 +59,74 @@ func TestBurnLog(t *testing.T) {
 	}
 }
 
-func TestSustainedRateIsTheLowestMedianOfNine(t *testing.T) {
+// rateBesidePeer returns the finding about a GPU that has a share of its peer's 50 TFLOP/s at each time. Times are in seconds.
+func rateBesidePeer(soak, round float64, share func(at float64) float64) record.Finding {
+	var log BurnLog
+	for at := 0.0; at < soak; at += round {
+		after := time.Duration(at * float64(time.Second))
+		log.Add(BurnReading{Device: "GPU 0", GFLOPS: 50e3 * share(at), After: after})
+		log.Add(BurnReading{Device: "GPU 1", GFLOPS: 50e3, After: after})
+	}
+	return log.Findings()[1]
+}
+
+func TestSlowComputeMustLastToFail(t *testing.T) {
+	const passes, warns, fails = ":pass:50/45", ":warn:10/42.5", ":fail:10/45"
+	short, all := []float64{0.125, 0.25, 1}, []float64{0.125, 1, 3, 7}
 	for _, c := range []struct {
-		rule, tflops, want string // a digit for each second; the rate, and when it was reached
+		rule        string
+		dip, period float64   // seconds, in a soak of 600
+		rounds      []float64 // seconds
+		want        string
 	}{
-		{"one reading", "7", "7000 0s"},
-		{"a short run has one median", "199", "9000 2s"},
-		{"a slow start of four", "111199999", "9000 8s"},
-		{"a slow start of five", "1111199999", "1000 8s"},
-		{"a dip of four", "9999999992222999", "9000 8s"},
-		{"a dip of five", "99999999922222999999", "2000 13s"},
-		{"readings without a rate do not count", "60000080", "7000 6s"},
+		{"one dip of 4 s", 4, 600, short, warns},
+		{"just under 10 s", 9.9, 600, short, warns},
+		{"just over", 10.1, 600, short, fails},
+		{"2 s in every 8", 2, 8, all, warns},
+		{"most of the time", 6, 8, all, fails},
+		{"40 s", 40, 600, all, fails},
+		{"four long rounds", 40, 600, []float64{10}, warns},
+		{"five", 50, 600, []float64{10}, fails},
+		{"two readings", 2, 600, []float64{1}, passes},
+		{"two of 20", 60, 600, []float64{30}, warns},
+		{"two of 21", 60, 600, []float64{29}, passes},
+		{"11 of 600 readings", 1, 55, []float64{1}, passes},
+		{"12", 1, 50, []float64{1}, warns},
 	} {
-		var log BurnLog
-		for i, digit := range c.tflops {
-			log.Add(BurnReading{GFLOPS: 1e3 * float64(digit-'0'), After: time.Duration(i) * time.Second})
+		for _, round := range c.rounds {
+			f := rateBesidePeer(600, round, func(at float64) float64 {
+				if at >= 20 && math.Mod(at-20, c.period) < c.dip {
+					return 0.2
+				}
+				return 1
+			})
+			expectThat(t, fmt.Sprint(c.rule, ", rounds of ", round), c.want, foundAs(findingid.GPUCompute, f))
 		}
-		expectThat(t, c.rule, c.want, log.gpus[0].sustained, log.gpus[0].slowestAfter)
+	}
+}
+
+// The GPU is 3 % slower than its peer, has a noise of 2 %, and one reading in 500 is halved.
+func TestComputeNoisePasses(t *testing.T) {
+	for seed := range uint64(200) {
+		random, round := rand.New(rand.NewPCG(seed, 0)), []float64{0.5, 2, 5, 15}[seed%4]
+		f := rateBesidePeer(1800, round, func(float64) float64 {
+			return (0.97 + 0.02*random.NormFloat64()) / float64(1+stats.Bit(random.IntN(500) == 0))
+		})
+		expectThat(t, fmt.Sprint("seed ", seed), "pass", f.Verdict)
+	}
+}
+
+func TestCertificateNamesTheSourceOfAGPUsOwnLimit(t *testing.T) {
+	var log BurnLog
+	for _, gflops := range []float64{60e3, 60e3, 48e3, 48e3, 48e3} {
+		log.Add(BurnReading{Node: "a", Device: "GPU 0", GFLOPS: 50e3})
+		log.Add(BurnReading{Node: "a", Device: "GPU 1", GFLOPS: gflops})
+	}
+	r := Judge(Input{Nodes: []string{"a"}, Findings: log.Findings()})
+	expectThat(t, "limit, margin and early rate", "[51 15 60]", numbersOfText(r.NodeTable.Tests[0].Expected))
+	var screen strings.Builder
+	if err := r.WriteTable(&screen, ""); err != nil || !strings.Contains(screen.String(), "a GPU's own rate") {
+		t.Errorf("%v\n%s", err, &screen)
 	}
 }
 

@@ -377,6 +377,9 @@ func (c *Cause) line() string {
 	if culprit != nil && culprit.Side != "" {
 		test = culprit.Side
 	}
+	if p.finding.State == record.SlowAtTimes {
+		test += ", at times"
+	}
 	got, limit := textfmt.Distinct(m.Value, m.Limit)
 	return fmt.Sprintf("%s %s: %s %s, limit %s (%s)", c.Nodes[0], c.Part, got, m.Unit, limit, test)
 }

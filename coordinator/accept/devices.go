@@ -209,6 +209,9 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f r
 		Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
 	if r.HasWrongData() {
 		f.Verdict, f.Got, f.Want, f.Evidence, f.Remedy = record.Fail, r.Error, "the data of the source", nil, wrongCopyRemedy(r)
+		f.State = record.WrongCopy
+		f.Measured = record.Measured{Test: deviceTestName(r), Unit: "GB/s", Part: r.Config[record.DeviceName],
+			ID: record.DeviceTest(r.Op, r.InGPU())}
 		return f, ok
 	}
 	if v == 0 {

@@ -132,7 +132,8 @@ func (d *diagnosis) isFastAlone() bool {
 // that locate the fault come before checks, and checks before guesses from the rate.
 func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 	slotCause, slotConfidence, slot := d.causeInSlot()
-	rate, errors, setting := d.find(findingid.RDMAPortRate, findingid.RDMAPortState), d.find(findingid.RDMACounters), d.setting()
+	rate, setting := d.find(findingid.RDMAPortRate, findingid.RDMAPortState), d.setting()
+	errors := d.find(findingid.RDMACounters, findingid.EthernetCounters)
 	isLate := d.culprit.Latency == pairs.Late
 	switch {
 	case d.culprit.Unsteady != nil:

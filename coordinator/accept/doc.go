@@ -13,7 +13,7 @@
 //	narrow_links.go      the cards whose copies show that they lack PCIe lanes
 //	gpudirect.go         GPU memory against host memory
 //	network.go           NCCL over the network of a rack
-//	burn.go              the GPUs in the soak
+//	burn.go              the GPUs in the soak; burn_rates.go and burn_checks.go sum up their readings
 //	wrongdata.go         wrong results
 //
 // 2. Findings with one cause become a fault:

@@ -180,3 +180,34 @@ func TestNVLinkPairsAreComparedWithinTheirNode(t *testing.T) {
 	results[0].Config[record.NVLinkClass], results[1].Bytes = "NV9", 5e8
 	expectThat(t, "other links or sizes are not peers", "", blamedCopies(Devices(nil, results))...)
 }
+
+func TestWrongCopiesFailTheirNodeAndKeepTheirRow(t *testing.T) {
+	for _, c := range []struct {
+		rule     string
+		matrices []string // by node; 0 is wrong data
+		want     Status   // of the first
+	}{
+		{"a lone node", []string{".0 0."}, Failed},
+		{"one of its pairs", []string{".09 9.9 99."}, Failed},
+		{"one of two nodes", []string{".0 0.", ".9 9."}, Failed},
+		{"all nodes", []string{".0 0.", ".0 0."}, Unverified},
+	} {
+		var in Input
+		for i, matrix := range c.matrices {
+			in.Nodes = append(in.Nodes, fmt.Sprint("n", i))
+			in.Results = append(in.Results, copyMatrix(in.Nodes[i], "", matrix)...)
+		}
+		for i := range in.Results {
+			if r := &in.Results[i]; r.Error != "" {
+				r.Wrong = new(int64(64))
+			}
+		}
+		r := Judge(in)
+		expectThat(t, c.rule, string(c.want), r.Nodes[0].Status)
+		var screen strings.Builder
+		err := r.WriteTable(&screen, "")
+		if err != nil || !strings.Contains(strings.Join(strings.Fields(screen.String()), " "), "gpu to gpu wrong data none fail: n0") {
+			t.Errorf("%s: %v\n%s", c.rule, err, &screen)
+		}
+	}
+}

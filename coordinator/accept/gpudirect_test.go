@@ -51,6 +51,27 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 			t.Errorf("%g GB/s in host memory: %+v", inHost, found[0])
 		}
 	}
+	// After a burst of other load, the same transfer is fast in GPU memory too. Other transfers show nothing.
+	partner := probes[0].B
+	other := 5 - stats.Bit(partner == 5)
+	for rule, c := range map[string]struct {
+		repeat      pairs.Sample
+		isGPUDirect bool
+	}{
+		"fast again":       {pairs.Sample{A: 2, B: partner, Direction: pairs.OneWay, Value: 48}, false},
+		"still slow":       {pairs.Sample{A: 2, B: partner, Direction: pairs.OneWay, Value: 20}, true},
+		"another sender":   {pairs.Sample{A: other, B: partner, Direction: pairs.OneWay, Value: 48}, true},
+		"another receiver": {pairs.Sample{A: 2, B: other, Direction: pairs.OneWay, Value: 48}, true},
+		"both ways":        {pairs.Sample{A: 2, B: partner, Direction: pairs.Both, Value: 48}, true},
+	} {
+		later := *table
+		later.Bandwidth = append(slices.Clip(table.Bandwidth), c.repeat)
+		results := append(slices.Clip(rounds), stream(2, partner, record.MemoryHost, 48))
+		found := diagnose(Input{Nodes: hosts, Table: &later, Pairs: report, Results: results})
+		if len(found) != 1 || (found[0].Cause == gpuDirectCause) != c.isGPUDirect {
+			t.Errorf("%s: %+v", rule, found)
+		}
+	}
 }
 
 func TestPortWithoutGPUMemoryFailsOnlyItsNode(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
@@ -53,7 +54,7 @@ func TestThresholdsOfPredicates(t *testing.T) {
 		var log BurnLog
 		for i := range 30 {
 			log.Add(BurnReading{Device: "GPU 0", GFLOPS: 100})
-			r := BurnReading{Device: "GPU 1", GFLOPS: 100}
+			r := BurnReading{Device: "GPU 1", GFLOPS: 100, After: time.Duration(i) * 3 * time.Second}
 			if i >= 30-slowReadings {
 				r.GFLOPS = gflops
 			}

@@ -19,6 +19,7 @@ import (
 func (in *Input) nodeTable(r *Report) *record.NodeTable {
 	t := &record.NodeTable{}
 	column := map[string]int{}
+	worst := map[int]*record.NodeCell{} // by column, of the problems that have a limit
 	ports := in.slowestPorts()
 	for _, n := range r.Nodes {
 		row := record.NodeRow{Node: n.Node, Verdict: n.Verdict}
@@ -30,7 +31,7 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 		}
 		for _, f := range slices.Concat(ports[n.Node], n.Findings) {
 			m := f.Measured
-			if !hasColumn(m) {
+			if !hasColumn(m) && f.State != record.WrongCopy {
 				continue
 			}
 			k, ok := column[cmp.Or(m.Heading, m.Test)]
@@ -43,8 +44,13 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 			cell, old := cellOf(&f), row.Cells[k]
 			// The comparison with other nodes comes after the profile's limit, and replaces it only if it is more severe.
 			repeats := old != nil && f.ID == findingid.NodeSpeed && m.Test != t.Tests[k].Name && cell.Verdict == old.Verdict
-			if old == nil || !repeats && replaces(&f, cell, old) {
-				row.Cells[k] = cell
+			if old != nil && (repeats || !replaces(&f, cell, old)) {
+				continue
+			}
+			row.Cells[k] = cell
+			// The certificate shows the worst cell, so it must explain the limit of that one.
+			if isProblem(&f) && cell.Limit > 0 && (worst[k] == nil || cell.IsWorse(worst[k], m.AtMost)) {
+				worst[k], t.Tests[k].Expected = cell, f.Want
 			}
 		}
 		t.Rows = append(t.Rows, row)
@@ -81,7 +87,8 @@ func columnOf(f *record.Finding) record.NodeTest {
 
 func cellOf(f *record.Finding) *record.NodeCell {
 	m := &f.Measured
-	return &record.NodeCell{Value: m.Value, Limit: m.Limit, Verdict: f.Verdict, Part: m.Part, Relative: m.Relative}
+	return &record.NodeCell{Value: m.Value, Limit: m.Limit, Verdict: f.Verdict, Part: m.Part, Relative: m.Relative,
+		WrongData: f.State == record.WrongCopy}
 }
 
 // clusterResults returns the worst result of each collective over several nodes that has a limit, or else the largest all_reduce.

@@ -123,23 +123,26 @@ func TestCellOfTheSlowestPort(t *testing.T) {
 		culprits culprits
 		want     string // value, limit, verdict, part, whether the limit is relative
 	}{
-		"no limit":           {pairs.Level{Slow: 40}, nil, "{30 0 pass rail 1 false}"},
-		"at the limit":       {met, of(pairs.Port, "b", fail, 20), "{30 30 pass rail 1 false}"},
-		"slow, but no blame": {missed, of(pairs.Path, "a", fail, 20), "{30 31 unknown rail 1 true}"},
-		"fast, but suspect":  {met, of(pairs.Port, "a", warn, 20), "{30 30 unknown rail 1 false}"},
-		"slow and suspect":   {missed, of(pairs.Port, "a", warn, 20), "{30 31 warn rail 1 true}"},
-		"a failed port":      {missed, of(pairs.Port, "a", fail, 0.5, 0), "{0.5 31 fail rail 0 true}"},
-		"a failed node":      {missed, of(pairs.Node, "a", fail, 29, 0, 1), "{29 31 fail true}"},
-		"a faster failure":   {missed, of(pairs.Port, "a", fail, 30.5, 0), "{30 31 fail rail 1 true}"},
-		"one without a rate": {missed, append(of(pairs.Port, "a", fail, 0), of(pairs.Port, "a", warn, 9)...), "{30 31 fail rail 1 true}"},
-		"slow in its leaf":   {missed, of(pairs.Leaf, "a", fail, 20), "{30 31 fail rail 1 true}"},
-		"fast in its leaf":   {met, of(pairs.Leaf, "a", fail, 20), "{20 30 fail false}"},
-		"all are slow":       {pairs.Level{Below: true, Slow: 25, Absolute: 49}, of(pairs.All, "", fail, 40), "{30 49 fail rail 1 false}"},
+		"no limit":           {pairs.Level{Slow: 40}, nil, "30 0 pass rail 1 false"},
+		"at the limit":       {met, of(pairs.Port, "b", fail, 20), "30 30 pass rail 1 false"},
+		"slow, but no blame": {missed, of(pairs.Path, "a", fail, 20), "30 31 unknown rail 1 true"},
+		"fast, but suspect":  {met, of(pairs.Port, "a", warn, 20), "30 30 unknown rail 1 false"},
+		"slow and suspect":   {missed, of(pairs.Port, "a", warn, 20), "30 31 warn rail 1 true"},
+		"a failed port":      {missed, of(pairs.Port, "a", fail, 0.5, 0), "0.5 31 fail rail 0 true"},
+		"a failed node":      {missed, of(pairs.Node, "a", fail, 29, 0, 1), "29 31 fail true"},
+		"a faster failure":   {missed, of(pairs.Port, "a", fail, 30.5, 0), "30 31 fail rail 1 true"},
+		"one without a rate": {missed, append(of(pairs.Port, "a", fail, 0), of(pairs.Port, "a", warn, 9)...), "30 31 fail rail 1 true"},
+		"slow in its leaf":   {missed, of(pairs.Leaf, "a", fail, 20), "30 31 fail rail 1 true"},
+		"fast in its leaf":   {met, of(pairs.Leaf, "a", fail, 20), "20 30 fail false"},
+		"all are slow":       {pairs.Level{Below: true, Slow: 25, Absolute: 49}, of(pairs.All, "", fail, 40), "30 49 fail rail 1 false"},
 		"both ways": {
-			pairs.Level{Direction: pairs.Both, Slow: 0.4, Absolute: 0.3}, of(pairs.Port, "a", fail, 0.1), "{0.5 0.4 pass rail 0 true}"},
+			pairs.Level{Direction: pairs.Both, Slow: 0.4, Absolute: 0.3}, of(pairs.Port, "a", fail, 0.1), "0.5 0.4 pass rail 0 true"},
 	} {
 		in := Input{Table: table, Pairs: &pairs.Report{Levels: []pairs.Level{c.level}, Culprits: c.culprits}}
-		t.Run(name, func(t *testing.T) { expectValues(t, c.want, *in.nodeTable(reportFrom("a::pass")).Rows[0].Cells[0]) })
+		t.Run(name, func(t *testing.T) {
+			cell := in.nodeTable(reportFrom("a::pass")).Rows[0].Cells[0]
+			expectValues(t, c.want, cell.Value, cell.Limit, cell.Verdict, cell.Part, cell.Relative)
+		})
 	}
 	in := Input{Table: table, Pairs: &pairs.Report{Levels: []pairs.Level{met, {Direction: pairs.Both}}}}
 	cells := in.nodeTable(reportFrom("a:pairs:unknown")).Rows[0].Cells

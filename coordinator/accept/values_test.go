@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
@@ -178,6 +179,7 @@ func TestKnownComputeRates(t *testing.T) {
 	for i := range 30 {
 		for _, r := range []BurnReading{{Node: "a", GFLOPS: 50e3}, {Node: "b", GFLOPS: 40e3 + 100*float64(i)}, {Node: "c", Kind: "other"},
 			{Node: "d", Kind: "other", GFLOPS: 1e3}} {
+			r.After = time.Duration(i) * 3 * time.Second
 			log.Add(r)
 		}
 	}

@@ -16,25 +16,25 @@ import (
 
 // NodeState describes a node's current load and anything that may slow it down.
 type NodeState struct {
-	Time      time.Time              `json:"time"` // the node's clock
-	Busy      *Activity              `json:"busy,omitempty"`
-	Processes int                    `json:"gpu_processes,omitempty"` // compute processes on its GPUs
-	Gauges    []record.Reading       `json:"gauges,omitempty"`        // temperatures and clocks
-	Counters  map[string]uint64      `json:"counters,omitempty"`      // error counters, by device and name
-	Traffic   map[string]PortTraffic `json:"carried,omitempty"`       // by port or interface
-	GPUChecks []GPUCheck             `json:"gpu_checks,omitempty"`    // earlier releases send none
+	Time         time.Time              `json:"time"` // the node's clock
+	Busy         *Activity              `json:"busy,omitempty"`
+	Processes    int                    `json:"gpu_processes,omitempty"` // compute processes on its GPUs
+	Gauges       []record.Reading       `json:"gauges,omitempty"`        // temperatures and clocks
+	Counters     map[string]uint64      `json:"counters,omitempty"`      // error counters, by device and name
+	Traffic      map[string]PortTraffic `json:"carried,omitempty"`       // by port or interface
+	SensorChecks []SensorCheck          `json:"sensor_checks,omitempty"` // earlier releases send none
 }
 
-// GPUCheck is what a rule of the checks says about a GPU's throttling, temperature or clock, if that GPU is under load.
-type GPUCheck struct {
+// SensorCheck is what a rule of the checks says about a loaded GPU's throttling, temperature or clock, or a NIC's temperature.
+type SensorCheck struct {
 	Finding record.Finding `json:"finding"`
 	Value   float64        `json:"value,omitempty"` // °C or MHz
 	Limit   float64        `json:"limit,omitempty"`
 }
 
-// GPUFindings returns a node's GPUChecks as findings.
-func (s *NodeState) GPUFindings(node string) (out []record.Finding) {
-	for _, c := range s.GPUChecks[:min(len(s.GPUChecks), maxReadings)] {
+// SensorFindings returns a node's SensorChecks as findings.
+func (s *NodeState) SensorFindings(node string) (out []record.Finding) {
+	for _, c := range s.SensorChecks[:min(len(s.SensorChecks), maxReadings)] {
 		answer := NodeCheck{Findings: []record.Finding{c.Finding}}
 		for _, f := range answer.findingsOf(node) {
 			f.Measured = record.Measured{Value: c.Value, Limit: c.Limit}

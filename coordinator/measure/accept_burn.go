@@ -53,7 +53,7 @@ func (b *soakBurn) check(ctx context.Context, s *bench.Bench) error {
 
 // addState records the throttling, temperatures and clocks of a node's GPUs.
 func (b *soakBurn) addState(host string, s *launch.NodeState) {
-	for _, f := range s.GPUFindings(host) {
+	for _, f := range s.SensorFindings(host) {
 		b.log.AddCheck(f, time.Since(b.began))
 	}
 }

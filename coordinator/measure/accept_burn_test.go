@@ -84,19 +84,19 @@ func TestSoakJudgesThrottling(t *testing.T) {
 			}
 			readings := 0
 			sim.State = func(node int) *launch.NodeState {
-				check := func(id string, value int) launch.GPUCheck {
+				check := func(id string, value int) launch.SensorCheck {
 					f := record.Finding{ID: id, Subject: "GPU 0", Device: record.GPUDevice(0, pci), Verdict: record.Pass}
-					return launch.GPUCheck{Finding: f, Value: float64(value)}
+					return launch.SensorCheck{Finding: f, Value: float64(value)}
 				}
 				readings++
 				heat := 10*node + readings%3
-				all := []launch.GPUCheck{
+				all := []launch.SensorCheck{
 					check(findingid.GPUThrottle, 0), check(findingid.GPUTemperature, 50+heat), check(findingid.GPUClocks, 1900-heat),
 				}
 				if node < hotNodes {
 					all[0].Finding.Verdict = record.Fail
 				}
-				return &launch.NodeState{GPUChecks: all}
+				return &launch.NodeState{SensorChecks: all}
 			}
 			r, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
 			if err != nil {
@@ -140,6 +140,40 @@ func TestWrongCopyFailsItsNode(t *testing.T) {
 		}
 		if !slices.Equal(withStatusFailed(r), []string{"gpu002"}) || r.Nodes[0].Status != accept.Passed {
 			t.Errorf("failed %q; gpu000 is %s; gaps %q", withStatusFailed(r), r.Nodes[0].Status, r.Gaps)
+		}
+	})
+}
+
+func TestSoakJudgesThePeakOfANIC(t *testing.T) {
+	simulate(t, "cool at the end", func(t *testing.T) {
+		sim, o := newCluster(t, 4, 2), newAcceptOptions(t)
+		o.Soak = time.Minute
+		reading := func(v record.Verdict, celsius float64) launch.SensorCheck {
+			f := record.Finding{ID: findingid.NICTemperature, Subject: "NIC 0", Verdict: v, Got: fmt.Sprint(celsius)}
+			return launch.SensorCheck{Finding: f, Value: celsius}
+		}
+		left := [4][]launch.SensorCheck{
+			1: {reading(record.Warn, 101), reading(record.Fail, 107), reading(record.Fail, 105)},
+			2: {reading(record.Warn, 102)},
+		}
+		sim.State = func(node int) *launch.NodeState {
+			now := left[node][:min(1, len(left[node]))]
+			left[node] = left[node][len(now):]
+			return &launch.NodeState{SensorChecks: now}
+		}
+		r, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, f := range r.Findings() {
+			if f.ID == findingid.NICTemperature {
+				got = append(got, fmt.Sprintf("%s %s %s", f.Node, f.Verdict, f.Got))
+			}
+		}
+		want := []string{"gpu001 fail under load: 107", "gpu002 warn under load: 102"}
+		if !slices.Equal(got, want) || !slices.Equal(withStatusFailed(r), []string{"gpu001"}) || r.Soak.Verdict != record.Fail {
+			t.Errorf("%q; failed %q; soak %s", got, withStatusFailed(r), r.Soak.Verdict)
 		}
 	})
 }

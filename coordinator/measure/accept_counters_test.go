@@ -65,3 +65,19 @@ func TestCountersEncloseTheWholeLoad(t *testing.T) {
 		}
 	})
 }
+
+func TestNodeWithoutCarrierIsNotPaired(t *testing.T) {
+	simulate(t, "one of six", func(t *testing.T) {
+		sim := newCluster(t, 6, 2)
+		sim.Findings = append(sim.Findings, record.Finding{ID: findingid.EthernetLink, Verdict: record.Fail, Node: "gpu002",
+			Subject: "interface en1", Device: record.Device{Name: "en1"}})
+		isPaired := false
+		sim.Done = func(c simcluster.Command, nodes []int) {
+			isPaired = isPaired || c.Kind == launch.KindStreamTime && slices.Contains(nodes, 2)
+		}
+		r := mustAccept(t, sim, newAcceptOptions(t))
+		if isPaired || !slices.Equal(withStatusFailed(r), []string{"gpu002"}) || r.Nodes[0].Status != accept.Passed {
+			t.Errorf("paired: %t; %v", isPaired, r.Statuses())
+		}
+	})
+}

@@ -32,6 +32,9 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	if len(members) < 2 {
 		return nil, &skipError{"pair tests need two nodes", len(a.members) < 2}
 	}
+	if members = a.withCarrier(members); len(members) < 2 {
+		return nil, &skipError{"pair tests need two nodes whose data interface has a carrier", false}
+	}
 	if members = a.inOnePartition(members); len(members) < 2 {
 		return nil, &skipError{"pair tests need two nodes whose ports are full members of the same partitions", false}
 	}
@@ -221,4 +224,15 @@ func (a *acceptRun) reportWrongPairs(tests int, file string) {
 
 func hostNames(members []cluster.Member) []string {
 	return sliceutil.Map(members, func(m cluster.Member) string { return m.Host })
+}
+
+// withCarrier returns the members whose data interface has a link. A launch with any other would only time out.
+func (a *acceptRun) withCarrier(members []cluster.Member) []cluster.Member {
+	isDown := map[string]bool{}
+	for _, f := range a.input.Findings {
+		if f.ID == findingid.EthernetLink && f.Verdict == record.Fail {
+			isDown[f.Node] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return isDown[m.Host] })
 }

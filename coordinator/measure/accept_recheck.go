@@ -39,7 +39,7 @@ func (a *acceptRun) recheck(ctx context.Context) (unchecked map[string]accept.Un
 			}
 		}
 		later := a.opts.Profile.Uncabled(a.input.Topologies).Drop(slices.Concat(found...))
-		a.input.Findings = addRestartedCounters(addNewFindings(a.input.Findings, later), later)
+		a.input.Findings = addRestartedCounters(addNewFindings(a.input.Findings, later, "after the load"), later)
 		if err := a.dropSilentAtEnd(ctx); err != nil {
 			return nil, err
 		}
@@ -49,7 +49,7 @@ func (a *acceptRun) recheck(ctx context.Context) (unchecked map[string]accept.Un
 }
 
 // addNewFindings adds the problems and driver messages that only the later checks have. They replace what had passed.
-func addNewFindings(first, later []record.Finding) []record.Finding {
+func addNewFindings(first, later []record.Finding, when string) []record.Finding {
 	type key struct {
 		node, id, subject, event string
 		verdict                  record.Verdict
@@ -74,7 +74,7 @@ func addNewFindings(first, later []record.Finding) []record.Finding {
 		if known || !isNotable || ownTrace || f.State == record.ByDesign {
 			continue
 		}
-		if f.Got = "after the load: " + f.Got; hadPassed && first[passed].Verdict == record.Pass {
+		if f.Got = when + ": " + f.Got; hadPassed && first[passed].Verdict == record.Pass {
 			first[passed] = f
 		} else {
 			first = append(first, f)

@@ -47,7 +47,11 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	}
 	a.input.BeginSoak(hostNames(good))
 	w, burn, load := newDriftMonitor(a.Errs), newSoakBurn(), soakLoad{}
-	w.onState = burn.addState
+	peaks := nicPeaks{}
+	w.onState = func(host string, s *launch.NodeState) {
+		burn.addState(host, s)
+		peaks.add(host, s)
+	}
 	left, err := a.launchDroppingFailed(ctx, good, min(2, len(good)), req, func(ctx context.Context, s *bench.Bench) error {
 		if err := burn.check(ctx, s); err != nil {
 			return err
@@ -84,6 +88,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	}
 	r := w.log.Judge()
 	a.input.Findings = burn.log.UpdateChecks(a.input.Findings)
+	a.input.Findings = addNewFindings(a.input.Findings, peaks.findings(), "under load")
 	a.input.Findings = append(a.input.Findings, soakFindings(r, a.input.SoakLoad)...)
 	a.input.Findings = append(a.input.Findings, burn.findings(a.input.Topologies)...)
 	return nil, cmp.Or(a.pathError(path, err), file.Close())

@@ -95,11 +95,11 @@ func (d *deviceRun) measure(ctx context.Context, s *bench.Bench, keep func(recor
 	return nil
 }
 
-// keepFaster replaces each result in all by the one in again if that is faster, or has wrong data. It reports whether the slow
+// keepFaster replaces each result in all by the one in again if that is faster, or has failed. It reports whether the slow
 // devices, given by ascending indexes, repeated their times.
 func keepFaster(all, again []record.Result, slow []int) (steady bool) {
 	key := func(r *record.Result) string {
-		return fmt.Sprintf("%q", []string{r.Hosts[0], r.Op, r.Memory, r.Config[record.DeviceName], fmt.Sprint(r.Bytes)})
+		return fmt.Sprintf("%q", []string{r.Hosts[0], r.Op, r.Memory, r.Config[record.DeviceName]})
 	}
 	later := map[string]*record.Result{}
 	for i := range again {
@@ -108,10 +108,10 @@ func keepFaster(all, again []record.Result, slow []int) (steady bool) {
 	steady = true
 	for i := range all {
 		r := later[key(&all[i])]
-		if r != nil && r.HasWrongData() {
+		if r != nil && (r.HasWrongData() || r.Error != "" && all[i].Error == "") {
 			all[i] = *r
 		}
-		if r == nil || r.Error != "" || len(r.Seconds) == 0 || len(all[i].Seconds) == 0 {
+		if r == nil || r.Error != "" || r.Bytes != all[i].Bytes || len(r.Seconds) == 0 || len(all[i].Seconds) == 0 {
 			continue
 		}
 		now, before := stats.Median(r.Seconds), stats.Median(all[i].Seconds)

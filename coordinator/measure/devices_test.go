@@ -55,3 +55,18 @@ func TestDeviceRetryKeepsWrongData(t *testing.T) {
 		}
 	}
 }
+
+func TestDeviceRetryKeepsErrors(t *testing.T) {
+	good := record.Result{Hosts: []string{"a"}, Bytes: 8, Seconds: []float64{1}}
+	lost := record.Result{Hosts: []string{"a"}, Error: "lost"} // before it had a size
+	wrong := record.Result{Hosts: []string{"a"}, Bytes: 8, Wrong: new(int64(1)), Error: "wrong data"}
+	for i, c := range []struct{ first, repeat, want record.Result }{
+		{good, lost, lost}, {lost, good, lost}, {wrong, lost, wrong}, {lost, wrong, wrong},
+	} {
+		all := []record.Result{c.first}
+		keepFaster(all, []record.Result{c.repeat}, nil)
+		if all[0].Error != c.want.Error {
+			t.Errorf("case %d: %q, want %q", i, all[0].Error, c.want.Error)
+		}
+	}
+}

@@ -159,6 +159,9 @@ func (r *Report) avoidance(failed Outcome) string {
 	if failed.Avoid == "" {
 		return "no known setting avoids it"
 	}
+	if failed.ByDriver {
+		return failed.Avoid + " protects only NCCL and busbw; until the fix, let no job copy between these GPUs"
+	}
 	for _, o := range r.Outcomes {
 		if o.Layer == DefaultRun && o.Status.Works() && o.covers(failed) && slices.Contains(o.With, failed.Avoid) {
 			return failed.Avoid + " (the default run passes with " + strings.Join(o.With, " ") + ")"

@@ -1,6 +1,9 @@
 package selftest
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // A layer that passes on some nodes does not cover those that lack it.
 func TestVerdictNamesWhatNodesLack(t *testing.T) {
@@ -17,6 +20,18 @@ func TestVerdictNamesWhatNodesLack(t *testing.T) {
 	} {
 		if got := (&Report{Outcomes: outcomes}).verdict(); got != want {
 			t.Errorf("%q, expected %q", got, want)
+		}
+	}
+}
+
+func TestNoVariableCuresWrongCopiesOfTheDriver(t *testing.T) {
+	failed, run := outcome(PeerCopies, Fail, "a"), outcome(DefaultRun, Pass, "a")
+	failed.Avoid = "NCCL_P2P_DISABLE=1"
+	run.With = []string{failed.Avoid}
+	for _, failed.ByDriver = range []bool{false, true} {
+		got := (&Report{Outcomes: []Outcome{failed, run}}).avoidance(failed)
+		if strings.Contains(got, "only NCCL") != failed.ByDriver || strings.Contains(got, "passes") == failed.ByDriver {
+			t.Errorf("by the driver: %t: %s", failed.ByDriver, got)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
@@ -83,6 +84,25 @@ func TestAPairNeedsEachDirection(t *testing.T) {
 	for missing := len(all) - 3; missing < len(all); missing++ { // the tests of the last round
 		if c := ofFile("file", nil, slices.Delete(slices.Clone(all), missing, missing+1)...); !namesGap(c, "3 of the 15") {
 			t.Errorf("without test %d: %+v", missing, c)
+		}
+	}
+}
+
+func TestNoMorePortsAreExpectedThanNICsOrGPUs(t *testing.T) {
+	for _, c := range []struct {
+		nics, gpus, rails int
+		want              string
+	}{{1, 2, 1, ""}, {8, 4, 4, ""}, {4, 8, 1, "3 of the 4"}, {8, 4, 3, "1 of the 4"}} {
+		p, err := profile.Builtin("hgx-h100-ndr")
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.NICs.Count, p.GPUs.Count = c.nics, c.gpus
+		var j PairJudge
+		j.Profile = p
+		gap := j.missingPorts(&pairs.Table{Rails: c.rails}, pairTest("r", func(*record.Result) {}))
+		if got, _, _ := strings.Cut(gap, " ports"); got != c.want {
+			t.Errorf("%+v: %q", c, gap)
 		}
 	}
 }

@@ -29,6 +29,8 @@ const (
 	RDMAConnect      = "rdma-connect"
 	RDMAEvent        = "rdma-event"
 	NetdevMTU        = "netdev-mtu"
+	EthernetLink     = "ethernet-link"
+	EthernetCounters = "ethernet-counters"
 	NICTemperature   = "nic-temperature"
 	SubnetManager    = "subnet-manager"
 	FabricLink       = "fabric-link"
@@ -221,6 +223,8 @@ func All() []Entry {
 		{RDMAConnect, Fabric, Reported, Check, noPart, state, "a queue pair could not connect to its peer"},
 		{RDMAEvent, Fabric, Reported, Check, noPart, state, "an asynchronous event of an RDMA port in a job's log"},
 		{NetdevMTU, Setup, Reported, Check, portSetup, setting, "MTU of the network interfaces"},
+		{EthernetLink, Fabric, Reported, Check, carrier, state, "carrier of the interface over which the ranks connect"},
+		{EthernetCounters, Fabric, Reported, Check, portLink, state, "CRC errors and flaps of the interface that carries the data over TCP"},
 		{NICTemperature, Node, Reported, Check, chip, state, "temperature of NICs and their modules"},
 		{SubnetManager, Fabric, Reported, Check, noPart, state, "whether a subnet manager answers"},
 		{FabricLink, Fabric, Reported, Check, noPart, state, "a link of the switch fabric that is missing, down or slow"},

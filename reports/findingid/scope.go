@@ -67,6 +67,7 @@ var (
 	portRate  = Scope{AtCheck, NICs, LinkArea | InventoryArea, true}
 	portSetup = Scope{AtCheck, NICs, LinkArea | InventoryArea, false}
 	portLink  = Scope{AtCheck, NICs, LinkArea, false}
+	carrier   = Scope{AtCheck, NICs, LinkArea | InventoryArea | WorkerArea, false}
 	gpuLinks  = Scope{AtCheck, GPUs, LinkArea | InventoryArea, false}
 	gpuUse    = Scope{AtCheck, GPUs, SlotArea | LinkArea | ChipArea, false}
 

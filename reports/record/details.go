@@ -86,7 +86,7 @@ type Measured struct {
 	Limit float64 // 0: there is none
 	// AtMost means that lower values are better.
 	AtMost bool
-	// Relative means that Limit follows from the other nodes or devices, and not from a profile or a flag.
+	// Relative means that Limit follows from the other nodes or devices, or from the part's own rate, and not from a profile or a flag.
 	Relative bool
 	// Kept is the fraction of its earlier rate that a part kept when it slowed down. There is no Value then.
 	Kept float64
@@ -172,11 +172,13 @@ type NodeRow struct {
 
 // NodeCell is the result of a node's worst part in a test.
 type NodeCell struct {
-	Value    float64 `json:"value"`
+	Value    float64 `json:"value,omitempty"`
 	Limit    float64 `json:"limit,omitempty"`
 	Verdict  Verdict `json:"verdict"`
 	Part     string  `json:"part,omitempty"`
 	Relative bool    `json:"relative,omitempty"` // see Measured
+	// WrongData means that the test delivered wrong data, so it has no Value.
+	WrongData bool `json:"wrong_data,omitempty"`
 }
 
 // IsWorse reports whether c has a more severe verdict than other or, if they are equal, the worse value.

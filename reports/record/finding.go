@@ -84,6 +84,12 @@ const AtTemperatureTarget = "temperature-target"
 // RDMADevicesFact is the fact that counts the RDMA devices of a node by model.
 const RDMADevicesFact = "RDMA devices"
 
+// WrongCopy is the State of a failure of a copy by the GPU driver that delivered wrong data.
+const WrongCopy = "wrong-copy"
+
+// SlowAtTimes is the State of a warning about a rate that did not last.
+const SlowAtTimes = "slow-at-times"
+
 // OnHiddenGPU is the State of a warning about processes on a GPU that no test will use.
 const OnHiddenGPU = "hidden-gpu"
 

@@ -81,6 +81,9 @@ func newFigures(d *record.Details) []figures {
 		if r.Network {
 			group = &groups[0]
 		}
+		if r.WrongData {
+			r.Unit = ""
+		}
 		group.Rows = append(group.Rows, figureRow{
 			heading(r.NodeTest), textfmt.SanitizeCell(r.Unit), textfmt.SanitizeText(r.Expected), newNodeCell(&r.NodeCell, r.AtMost),
 		})
@@ -161,6 +164,9 @@ func relativeKey(t *record.NodeTable) string {
 	isRelative := func(c *record.NodeCell) bool { return c != nil && c.Relative }
 	if t == nil || !slices.ContainsFunc(t.Rows, func(r record.NodeRow) bool { return slices.ContainsFunc(r.Cells, isRelative) }) {
 		return ""
+	}
+	if slices.ContainsFunc(t.Tests, func(test record.NodeTest) bool { return test.ID == record.ComputeTest }) {
+		return relativeMark + " This limit comes from other nodes or devices, or from a GPU's own rate."
 	}
 	return relativeMark + " This limit comes from the other nodes or devices, not from a profile."
 }

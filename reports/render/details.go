@@ -217,6 +217,9 @@ func commonLimits(rows []nodeRowText, tests int) []string {
 
 func newNodeCell(c *record.NodeCell, atMost bool) nodeCellText {
 	out := nodeCellText{Value: textfmt.PreciseRate(c.Value)}
+	if c.WrongData {
+		out.Value = "wrong data"
+	}
 	if c.Limit > 0 {
 		out.Value, out.Limit = textfmt.Distinct(c.Value, c.Limit)
 		bound := "≥ "

@@ -205,10 +205,14 @@ func (q *pairMatrix) rangeTitle() string {
 		what = "Pair latency"
 	}
 	low, high := q.number(slices.Min(values)), q.number(slices.Max(values))
+	title := fmt.Sprintf("%s: %s to %s %s", what, low, high, q.unit())
 	if low == high {
-		return fmt.Sprintf("%s: %s %s", what, high, q.unit())
+		title = fmt.Sprintf("%s: %s %s", what, high, q.unit())
 	}
-	return fmt.Sprintf("%s: %s to %s %s", what, low, high, q.unit())
+	if !q.latency && straggler.SinglePair.Slow(q.slowest, slices.Min(values)) {
+		title += fmt.Sprintf(" at best, and %s in the slowest test", q.number(q.slowest))
+	}
+	return title
 }
 
 // nodesPerCell returns how many nodes share a row of the drawing.

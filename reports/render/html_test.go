@@ -264,3 +264,16 @@ func TestMatrixDrawsTheVerdict(t *testing.T) {
 		t.Errorf("expected the row, the column and the 10 paths of gpu-04 to be marked: %+v", m)
 	}
 }
+
+func TestRangeOfPairsHasTheSlowestTest(t *testing.T) {
+	for slowest, want := range map[float64]string{47: "", 24: " at best, and 24.0 in the slowest test"} {
+		var results []record.Result
+		for _, gbps := range []float64{48, slowest, 48} {
+			results = append(results, record.Result{Scope: record.PairScope, Hosts: []string{"a", "b"}, Ranks: 2, Groups: 1, Bytes: 1e9,
+				Root: new(0), Pairs: []record.Pair{{B: 1}}, Seconds: []float64{1 / gbps}, RankP50: []float64{1 / gbps, 1 / gbps}})
+		}
+		if got := measuredMatrices(results)[0].rangeTitle(); got != "Pair bandwidth: 48.0 GB/s"+want {
+			t.Errorf("%g GB/s: %s", slowest, got)
+		}
+	}
+}

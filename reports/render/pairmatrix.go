@@ -26,6 +26,7 @@ type pairMatrix struct {
 	ports         []string             // by node, then rail; nil if unknown
 	best          map[pairPath]float64 // interference only slows a test down, so the best value counts
 	contended     map[pairPath]bool    // other pairs ran during the test that gave it
+	slowest       float64              // of all tests, including those that a repeat has outdone
 }
 
 // flaggedNodes returns the nodes that the pair tests of an acceptance flagged. Its findings have no direction.
@@ -122,6 +123,9 @@ func shortNames(hosts []string) []string {
 }
 
 func (q *pairMatrix) add(path pairPath, value float64, contended bool) {
+	if len(q.best) == 0 || q.compare(value, q.slowest) < 0 {
+		q.slowest = value
+	}
 	if old, ok := q.best[path]; !ok || q.compare(value, old) > 0 {
 		q.best[path], q.contended[path] = value, contended
 	}

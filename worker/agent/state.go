@@ -29,12 +29,16 @@ func (a *agent) handleState(w http.ResponseWriter, r *http.Request) {
 	if a.opts.Lease != nil && !a.job.running() { // its only command needs no word of its own reservation
 		busy = a.otherWorkersActivity()
 	}
+	checked := a.baselines.get(f)
 	a.mu.Unlock()
 	n := &node.Node{Root: os.DirFS("/")}
 	if !others {
 		n = a.readNode(r.Context())
 	}
 	s := readState(n)
+	if checked != nil {
+		addNICChecks(checked.NICSensors(n), &s)
+	}
 	s.Busy = busy
 	writeJSON(w, s)
 }
@@ -83,7 +87,7 @@ func addGPUState(gpus []record.GPU, s *launch.NodeState) {
 		}
 		for _, f := range judge.GPUUnderLoad(g) {
 			f.Evidence = nil
-			s.GPUChecks = append(s.GPUChecks, launch.GPUCheck{Finding: f, Value: f.Measured.Value, Limit: f.Measured.Limit})
+			s.SensorChecks = append(s.SensorChecks, launch.SensorCheck{Finding: f, Value: f.Measured.Value, Limit: f.Measured.Limit})
 		}
 		for what, v := range map[string]*uint64{"PCIe replays": g.PCIeReplays,
 			"corrected memory errors": g.ECCCorrected, "memory errors": g.ECCUncorrected} {
@@ -97,6 +101,15 @@ func addGPUState(gpus []record.GPU, s *launch.NodeState) {
 			}
 		}
 		s.Processes += len(g.ProcessIDs)
+	}
+}
+
+// addNICChecks adds the sensors that are too hot.
+func addNICChecks(sensors []judge.Sensor, s *launch.NodeState) {
+	for i, f := range judge.Temperatures(sensors, "") {
+		if f.Verdict == record.Warn || f.Verdict == record.Fail {
+			s.SensorChecks = append(s.SensorChecks, launch.SensorCheck{Finding: f, Value: sensors[i].C})
+		}
 	}
 }
 

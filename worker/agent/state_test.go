@@ -4,7 +4,9 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/worker/judge"
 	"busbw/worker/node"
 )
 
@@ -32,10 +34,19 @@ func TestReadState(t *testing.T) {
 	if c := s.Traffic["eth0"]; c.Bytes != 1500 || c.GBps != 12.5 || len(s.Traffic) != 1 {
 		t.Errorf("carried %v", s.Traffic)
 	}
-	if f := s.GPUFindings("a"); len(f) != 1 || f[0].Node != "a" || f[0].Measured.Value != 80 || f[0].Measured.Limit != 84 {
+	if f := s.SensorFindings("a"); len(f) != 1 || f[0].Node != "a" || f[0].Measured.Value != 80 || f[0].Measured.Limit != 84 {
 		t.Errorf("checks of the GPU: %+v", f)
 	}
 	if len(s.Gauges) != 2 || s.Gauges[0].Value != 80 || s.Gauges[1].Value != 63 || s.Processes != 1 {
 		t.Errorf("%d processes, %v", s.Processes, s.Gauges)
+	}
+}
+
+func TestStateHasHotNICs(t *testing.T) {
+	var s launch.NodeState
+	addNICChecks([]judge.Sensor{{C: 99, CriticalC: 105}, {C: 100, CriticalC: 105}, {C: 120}, {C: 105, CriticalC: 105}}, &s)
+	f := s.SensorFindings("a")
+	if len(f) != 2 || f[0].Verdict != record.Warn || f[1].Verdict != record.Fail || f[1].Measured.Value != 105 {
+		t.Errorf("%+v", f)
 	}
 }

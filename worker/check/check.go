@@ -79,6 +79,7 @@ func All() []Check {
 		{findingid.RDMAMTU, checkMTU, once},
 		{findingid.RDMAPKey, checkPKeys, once},
 		{findingid.RDMAGID, checkGIDs, once},
+		{findingid.EthernetLink, checkCarrier, again},
 		{findingid.RDMACounters, checkCounters, again},
 		{findingid.PCIeLink, checkLinks, again},
 		{findingid.PCIeACS, checkACS, once},

@@ -21,7 +21,9 @@ type Reading struct {
 	at, gpusAt time.Time  // the driver is queried before the files are read
 	lines      lineCounts // of the kernel log
 	ports      rdma.NodePorts
+	iface      string // Options.DataInterface
 	tcpLinks   []string
+	nics       []judge.PCI
 	driver     driverLife
 }
 
@@ -41,7 +43,8 @@ func (s *snapshot) readCounters() *Reading {
 	ports = append(ports, s.readTCPLinkCounters(links)...)
 	now := time.Now()
 	return &Reading{counters: slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")),
-		at: now, gpusAt: cmp.Or(s.ReadAt, now), lines: s.countLines(), ports: s.sorted, tcpLinks: links, driver: s.driverLife()}
+		at: now, gpusAt: cmp.Or(s.ReadAt, now), lines: s.countLines(), ports: s.sorted, tcpLinks: links, driver: s.driverLife(),
+		iface: s.opts.DataInterface, nics: s.devicesOfKind(judge.NIC)}
 }
 
 // readMemberCounters reads how often each member of a bond went down. Its port stays up meanwhile, and counts nothing.

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -14,6 +15,23 @@ import (
 )
 
 const interfacesDir = "sys/class/net/"
+
+// checkCarrier fails a data interface without a link. The ranks connect over it even if RDMA carries their data.
+func checkCarrier(s *snapshot) []record.Finding {
+	name := cmp.Or(s.opts.Since, s.first).iface // after a load, the one from before it
+	if name == "" || s.readValue(interfacesDir+name, "carrier") != "0" {
+		return nil
+	}
+	f := newFinding(findingid.EthernetLink, "interface "+name, record.Fail, "no carrier")
+	f.Device, f.Want, f.Evidence = record.Device{Name: name}, "a link", evidence("/"+interfacesDir+name+"/carrier", "0")
+	for h, p := range rdma.AllPorts(s.hcas) {
+		if s.netdev(h, p) == name { // one repair with the state of that port
+			f.Device = portOf(h, p)
+		}
+	}
+	f.Remedy = "check its cable and the port at the other end; if it is not meant to carry the data, select another with --iface"
+	return []record.Finding{f}
+}
 
 // tcpLinks returns the interfaces whose cables carry the data over TCP. Beside RDMA, the data interface carries only
 // commands, so there are none. After a load they are those from before it.
@@ -69,7 +87,7 @@ func (s *snapshot) devicesBelow(name string, depth int) (out []string) {
 func (s *snapshot) readTCPLinkCounters(links []string) (out []judge.Counters) {
 	for _, name := range links {
 		c := judge.Counters{Origin: judge.Origin(name), Subject: "interface " + name, Device: record.Device{Name: name},
-			Ethernet: true, Before: judge.CableCounters(s.readInterfaceCounters(name), false)}
+			Ethernet: true, OnlyTCP: true, Before: judge.CableCounters(s.readInterfaceCounters(name), false)}
 		if gbPerSecond := node.LineRate(s.Root, name); gbPerSecond != nil {
 			c.Gbps = 8 * *gbPerSecond
 		}
@@ -87,7 +105,8 @@ func (s *snapshot) unexaminedTCPLinks() (out []record.Finding) {
 		mayBeVirtual := s.guest || !s.exists(device) || s.exists(device+"/physfn")
 		isExamined := func(c judge.Counters) bool { return c.Device.Name == name && c.CountsCorruptFrames() }
 		if mayBeVirtual || !slices.ContainsFunc(s.first.counters, isExamined) {
-			f := newFinding(findingid.RDMACounters, "cable of "+name, record.Unknown, "this interface may not see the CRC errors of its cable")
+			f := newFinding(findingid.EthernetCounters, "cable of "+name, record.Unknown,
+				"this interface may not see the CRC errors of its cable")
 			f.Remedy = "read the counters on the host (ethtool -S), or on the switch"
 			out = append(out, f)
 		}

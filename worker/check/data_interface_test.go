@@ -58,12 +58,38 @@ func TestCableOfTheDataInterface(t *testing.T) {
 		n.Root.(fstest.MapFS)["sys/class/net/"+c.counter] = &fstest.MapFile{Data: fmt.Append(nil, c.after)}
 		var got []string
 		for _, f := range checkCounters(takeSnapshot(n, Options{Since: since})) {
-			if f.ID == findingid.RDMACounters && f.Verdict != record.Pass {
+			id := findingid.EthernetCounters
+			if f.Device.Name == "mlx5_0" {
+				id = findingid.RDMACounters
+			}
+			if f.ID == id && f.Verdict != record.Pass {
 				got = append(got, fmt.Sprint(f.Verdict, " ", f.Device.Name))
 			}
 		}
 		if strings.Join(got, ", ") != c.want {
 			t.Errorf("%s: %q, want %q", c.name, got, c.want)
 		}
+	}
+}
+
+func TestCarrierOfTheDataInterface(t *testing.T) {
+	n := parseMachine(t, roceMachine("eth0", `
+		sys/class/net/eth0/carrier: 0
+		sys/class/net/en1/carrier: 0
+		sys/class/net/en2/carrier: 1`))
+	for iface, want := range map[string]string{"en1": "fail en1", "eth0": "fail mlx5_0", "en2": "", "unreadable": "", "": ""} {
+		got := ""
+		for _, f := range Run(t.Context(), n, Options{DataInterface: iface}) {
+			if f.ID == findingid.EthernetLink {
+				got += fmt.Sprint(f.Verdict, " ", f.Device.Name)
+			}
+		}
+		if got != want {
+			t.Errorf("%q: %q, want %q", iface, got, want)
+		}
+	}
+	afterLoad := Options{DataInterface: "en2", Since: ReadCounters(n, Options{DataInterface: "en1"})}
+	if found := checkCarrier(takeSnapshot(n, afterLoad)); len(found) != 1 {
+		t.Errorf("after a load on en1: %+v", found)
 	}
 }

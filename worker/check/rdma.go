@@ -145,11 +145,19 @@ func checkGIDs(s *snapshot) []record.Finding {
 	return append(out, judge.GIDAgreement(s.gidTables())...)
 }
 
-// checkTemperatures reads the NICs' hwmon sensors, whose values are in millidegrees (kernel
-// Documentation/hwmon/sysfs-interface).
 func checkTemperatures(s *snapshot) []record.Finding {
-	var found []judge.Sensor
-	for _, d := range s.devicesOfKind(judge.NIC) {
+	return judge.Temperatures(s.readSensors(s.devicesOfKind(judge.NIC)), "")
+}
+
+// NICSensors reads the present temperatures of the NICs that the checks judged at the time of r.
+func (r *Reading) NICSensors(n *node.Node) []judge.Sensor {
+	return (&snapshot{Node: n}).readSensors(r.nics)
+}
+
+// readSensors reads the NICs' hwmon sensors, whose values are in millidegrees (kernel
+// Documentation/hwmon/sysfs-interface).
+func (s *snapshot) readSensors(nics []judge.PCI) (found []judge.Sensor) {
+	for _, d := range nics {
 		dir := path.Join(pciDir, d.Addr, "hwmon")
 		for _, h := range s.listDir(dir) {
 			at := path.Join(dir, h)
@@ -172,5 +180,5 @@ func checkTemperatures(s *snapshot) []record.Finding {
 			}
 		}
 	}
-	return judge.Temperatures(found, "")
+	return found
 }

@@ -25,6 +25,7 @@ type Counters struct {
 	Address       string // of a port, as arguments of perfquery; "" if unknown
 	Kind          Kind   // of a PCIe device
 	Ethernet      bool
+	OnlyTCP       bool          // the port has no RDMA
 	Before, After rdma.Counters // After is nil if there is one reading
 	Interval      time.Duration // time between the readings; 0 if unknown
 	Cleared       time.Duration // time from the last reset to the first reading; 0 if unknown
@@ -136,8 +137,11 @@ func (c Counters) rules() []counterRule {
 }
 
 func (c Counters) finding() record.Finding {
-	return record.Finding{ID: cmp.Or(c.ID, findingid.RDMACounters), Node: c.Node, Subject: c.Subject,
-		Device: c.Device, Verdict: record.Pass}
+	id := cmp.Or(c.ID, findingid.RDMACounters)
+	if c.OnlyTCP {
+		id = findingid.EthernetCounters
+	}
+	return record.Finding{ID: id, Node: c.Node, Subject: c.Subject, Device: c.Device, Verdict: record.Pass}
 }
 
 // judge returns a finding for each counter that rose, and one about the device unless it would only say that none did.

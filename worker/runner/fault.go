@@ -25,7 +25,7 @@ func (r *runner) fault(err error) *launch.Fault {
 		f.Rank = at.Rank
 	}
 	if errors.Is(err, transport.ErrNoConnection) {
-		f.Remedy = "check the interface (--iface); behind a firewall, " + cluster.FirewallRemedy
+		f.Remedy = "check the interface (--iface) and its cable; behind a firewall, " + cluster.FirewallRemedy
 	}
 	if errors.As(err, new(*nccl.Error)) || f.Link == record.LinkNCCL && !errors.Is(err, nccl.ErrGone) {
 		warnings := r.nccl.log.recentWarnings(f.Text)

@@ -144,7 +144,7 @@ func columnValues(table *record.NodeTable, t test) (values []float64) {
 	}
 	k := slices.IndexFunc(table.Tests, func(column record.NodeTest) bool { return testOf(&column) == t })
 	for _, node := range table.Rows {
-		if k >= 0 && k < len(node.Cells) && node.Cells[k] != nil {
+		if k >= 0 && k < len(node.Cells) && node.Cells[k] != nil && !node.Cells[k].WrongData {
 			values = append(values, node.Cells[k].Value)
 		}
 	}
