@@ -18,6 +18,7 @@ import (
 	"busbw/reports/render"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
+	"busbw/worker/capture"
 )
 
 // maxShown is the number of records that import prints. --output gets all of them.
@@ -37,7 +38,8 @@ NCCL Inspector (a file or a directory). A log may have launcher prefixes, NCCL's
 messages and several tests, and may be truncated.
 
 The output lists the runs (communicators) in each file with their ranks, then the results,
-and ends with a conclusion: validation, speed, findings and the next step. Values that the
+and ends with a conclusion: validation, speed, what such GPUs should reach, NCCL's path,
+findings (also those of busbw check --from) and the next step. Values that the
 log lacks stay unknown, and inferred values are marked. The records written with --output
 work in busbw report and busbw compare like those of busbw run. The formats html, md and
 junit include the findings and the conclusion.
@@ -127,13 +129,19 @@ func (im *importer) add(r record.Result) error {
 // read imports one file, and describes its runs.
 func (im *importer) read(name string) error {
 	first := len(im.shown)
-	text, err := imports.File(name, im.add)
+	var log capture.BenchmarkLog
+	text, err := imports.TeeFile(name, &log, im.add)
 	if text == nil {
 		return err
 	}
 	err = errors.Join(err, im.stored.flush(text))
 	if im.format == fmtutil.JSONFormat { // it is read like a results file
 		text.MarkFailed(im.shown[first:])
+	}
+	if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
+		im.empty++
+	} else if !text.Own {
+		text.AddChecks(log.Problems())
 	}
 	head := im.out
 	if im.format != fmtutil.TableFormat {
@@ -151,9 +159,6 @@ func (im *importer) read(name string) error {
 		f.Node = text.Name
 		im.findings = append(im.findings, f)
 	}
-	if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
-		im.empty++
-	}
 	return err
 }
 
@@ -169,6 +174,9 @@ func (im *importer) show(files []string, output string) error {
 		im.unread = nil
 	}
 	verdict.MarkEnd(&end, im.unread)
+	if im.profile == nil {
+		verdict.AddExpectation(&end, loaded.Results, files)
+	}
 	attached := conclusion.Attachments{Findings: attachedLimits(limits, format)}
 	isReport := render.ShowsAttachments(format) && !isTerminalFormat(format)
 	if isReport {

@@ -158,6 +158,12 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 		general = f.command("selftest")
 	case general == conclusion.NextPairs:
 		general = f.command("pairs") + f.profile.words()
+	case general == conclusion.NextCheck:
+		general = strings.TrimSpace(general + " " + f.cluster.targetFlags())
+	case general == conclusion.NextAccept:
+		general = strings.TrimSpace(general+" "+f.cluster.targetFlags()) + f.profile.words()
+	case general == verdict.NextPeerSweep:
+		general = f.command("sweep") + verdict.PeerSweepFlags
 	case general == conclusion.NextNetwork:
 		return conclusion.WithoutMNNVL + " " + again
 	case general == "":

@@ -37,6 +37,9 @@ func (in *Input) conclude(r *Report) {
 	if c.Data != "" && len(retest.open) == 0 {
 		a.remedy, a.command = "find the part with busbw pairs, which validates the data of each pair", retest.of(nil)
 	}
+	if in.HungInNode && namedCauses(r.Causes) == nil {
+		a.remedy, a.isListed = record.SuspectP2P, false
+	}
 	if in.OwnError != "" {
 		a = in.withOwnError(a, r, retest)
 	}

@@ -34,14 +34,17 @@ func isDeviceTest(id string) bool { return findingid.Of(id).Role == findingid.De
 // Devices judges the device tests against a profile, which may be nil, and against each other. These tests stay
 // within a node, so a slow device is that node's fault.
 func Devices(p *profile.Profile, results []record.Result) []record.Finding {
-	return shownFindings(mergedDevices(p, results))
+	return shownFindings(mergedDevices(p, results, nil))
 }
 
 // mergedDevices is judgeDevices with one finding for each part that explains failed copies between GPUs.
-func mergedDevices(p *profile.Profile, results []record.Result) []judgedDevice {
+func mergedDevices(p *profile.Profile, results []record.Result, byNode map[string]conclusion.PeerSettings) []judgedDevice {
 	all := judgeDevices(p, results)
 	for _, pairs := range pairsByNode(all) {
 		mergeFailedPairs(pairs)
+	}
+	for i := range all {
+		all[i].addPeerSuspects(byNode[all[i].finding.Node])
 	}
 	return all
 }
@@ -208,7 +211,7 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f r
 	f.Evidence = []record.Evidence{{From: "transfers of " + profile.Size(r.Bytes).String(),
 		Value: fmt.Sprintf("median of %d", len(r.Seconds))}}
 	if r.HasWrongData() {
-		f.Verdict, f.Got, f.Want, f.Evidence, f.Remedy = record.Fail, r.Error, "the data of the source", nil, wrongCopyRemedy(r)
+		f.Verdict, f.Got, f.Want, f.Evidence, f.Remedy = record.Fail, r.Error, "the data of the source", nil, wrongCopyRemedy
 		f.State = record.WrongCopy
 		f.Measured = record.Measured{Test: deviceTestName(r), Unit: "GB/s", Part: r.Config[record.DeviceName],
 			ID: record.DeviceTest(r.Op, r.InGPU())}

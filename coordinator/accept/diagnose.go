@@ -6,6 +6,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -45,6 +46,8 @@ type diagnosis struct {
 	overrides         []string         // NAME=VALUE of the variables that can keep NCCL from using NVLink
 	collective        *slowCollective  // the evidence about a collective whose parts are not slow
 	onNCCL            ncclRates        // of a node that is slower than its peers
+
+	peerSettings conclusion.PeerSettings // of a culprit's node
 
 	cause      reason
 	confidence string
@@ -187,6 +190,7 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 		d.fewQueuePairs = usesPorts && c.GBps > pairs.FailedGBps && in.mayLackQueuePairs()
 	case isPortOrNode(c) && usesPorts && c.Verdict != record.Unknown:
 		d.rule, d.test, d.behindUplinks = slowPort, in.loopbackOf(c), in.mayBeBehindUplinks(c)
+		d.peerSettings = in.index().peerSettings[c.Nodes[0]]
 		d.cause, d.confidence, d.check = d.causeOfPort()
 	case (c.Kind == pairs.Leaf || c.Kind == pairs.Undecided) && d.isFastInHostMemory():
 		d.rule, d.cause, d.confidence = gpuDirect, gpuDirectPath, high

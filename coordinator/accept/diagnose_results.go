@@ -7,6 +7,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
@@ -58,11 +59,11 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 				continue
 			}
 			d := Diagnosis{ID: gpuDirect, Subject: "GPUDirect RDMA", Sure: record.ConfidenceMedium,
-				Cause: "GPU memory does not reach the NICs directly: PCIe distance, ACS, the IOMMU, or no peer memory module",
+				Cause: "GPU memory does not reach the NICs directly",
 				Because: []string{fmt.Sprintf("%s %s of %s takes %.0f %% longer from GPU memory than from host memory over the same NICs",
 					dev.Scope, dev.Op, profile.Size(dev.Bytes), 100*(slow/fast-1))},
 				Not: []string{"not the network: host memory is fast over it"},
-				Do:  gpuDirectRemedy}
+				Do:  gpuDirectRemedy(conclusion.PeerSettingsOf(in.Findings))}
 			if dev.Scope == record.DeviceScope && len(dev.Hosts) == 1 {
 				d.Node = dev.Hosts[0]
 			}

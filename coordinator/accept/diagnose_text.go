@@ -39,7 +39,7 @@ func (d *diagnosis) text() (cause, remedy string) {
 	}
 	switch d.cause {
 	case gpuDirectPath:
-		return gpuDirectCause, gpuDirectRemedy
+		return gpuDirectCause, gpuDirectRemedy(d.peerSettings)
 	case slotLimits:
 		return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", d.check.Subject, slot.name, 8*slot.gbps), slotRemedy
 	case slotAndMore:

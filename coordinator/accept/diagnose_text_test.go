@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -97,7 +98,8 @@ func TestEvidenceOfADiagnosis(t *testing.T) {
 
 	c := pairs.Culprit{Why: []string{"1"}}
 	(&diagnosis{cause: gpuDirectPath, confidence: medium, check: check, hostGBps: 48}).annotate(&c)
-	expectValues(t, "true true medium [1 3 4 5 384]", c.Cause == gpuDirectCause, c.Fix == gpuDirectRemedy, c.CauseConfidence,
+	expectValues(t, "true true medium [1 3 4 5 384]", c.Cause == gpuDirectCause, c.Fix == gpuDirectRemedy(conclusion.PeerSettings{}),
+		c.CauseConfidence,
 		statedNumbers(c.Why...))
 }
 

@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
 const (
-	peerCopyRemedy = "check the links of both GPUs (nvidia-smi nvlink --status, --errorcounters), and the switch or bridge between them; " +
-		"over PCIe, check ACS and the IOMMU"
+	peerCopyRemedy = "check the links of both GPUs (nvidia-smi nvlink --status, --errorcounters), and the switch or bridge between them"
 	gpuLinksRemedy = "check this GPU's links (nvidia-smi nvlink --status, --errorcounters; without NVLink, its PCIe slot), then reset or reseat it"
-	allLinksRemedy = "check what the GPUs share: the NVSwitches and Fabric Manager; over PCIe, ACS and the IOMMU"
+	allLinksRemedy = "check what the GPUs share: the NVSwitches and Fabric Manager, or the PCIe switches"
 )
 
 // gpuPair is the result of copies from one GPU to another, and its finding.
@@ -33,6 +33,17 @@ func (p gpuPair) device(gpu string) record.Device {
 		return to[0]
 	}
 	return from
+}
+
+// addPeerSuspects adds to the remedy for a bad copy between GPUs what the checks of its node have not ruled out.
+func (d *judgedDevice) addPeerSuspects(s conclusion.PeerSettings) {
+	switch f := &d.finding; {
+	case d.result.Op != record.GPUToGPU || !isProblem(f):
+	case d.result.HasWrongData():
+		f.Remedy = s.Repair() + ", and run dcgmi diag -r 3"
+	case d.result.Config[record.NVLinkClass] == "" && f.Remedy != "":
+		f.Remedy += "; over PCIe, check " + s.Suspects()
+	}
 }
 
 // pairsByNode returns the pairs of GPUs of each node.

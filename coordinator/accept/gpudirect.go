@@ -5,11 +5,14 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
 
-const gpuDirectRemedy = "check the GPU–NIC distance, ACS on the bridges between them, the IOMMU, and nvidia_peermem or dma-buf"
+func gpuDirectRemedy(s conclusion.PeerSettings) string {
+	return "check the GPU–NIC distance, " + s.Suspects() + ", and nvidia_peermem or dma-buf"
+}
 
 // hostGBps returns the best bandwidth of a culprit when it was measured again in host memory, or 0 if it was not.
 // A test does not count if its repeat in GPU memory was fast too, as after a burst of other load.
@@ -50,7 +53,7 @@ func (in *Input) gpuMemoryFindings() (out []record.Finding) {
 		out = append(out, record.Finding{ID: findingid.GPUDirect, Verdict: record.Fail, Node: node,
 			Subject: cmp.Or(in.portName(node, f.Rail), pairs.RailName(f.Rail)), Device: record.PortDevice(in.portName(node, f.Rail)),
 			Got:  f.Error,
-			Want: "RDMA to and from GPU memory", Remedy: gpuDirectRemedy})
+			Want: "RDMA to and from GPU memory", Remedy: gpuDirectRemedy(in.index().peerSettings[node])})
 	}
 	return out
 }

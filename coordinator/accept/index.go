@@ -5,7 +5,9 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // An index finds the evidence about one node or device without a search through that of all nodes.
@@ -17,6 +19,8 @@ type index struct {
 	onNCCL    map[string]ncclRates       // by node
 	pairKind  pairs.TestKind
 	inHost    []pairs.Sample // pairs that were measured again in host memory
+
+	peerSettings map[string]conclusion.PeerSettings // by node
 }
 
 type loopback struct {
@@ -32,7 +36,11 @@ func (in *Input) index() *index {
 	}
 	x := newPairIndex(in.Results)
 	x.loopbacks = map[loopback]*judgedDevice{}
-	x.devices = mergedDevices(in.Profile, in.Results)
+	x.peerSettings = map[string]conclusion.PeerSettings{}
+	for _, own := range sliceutil.GroupBy(in.Findings, func(f record.Finding) string { return f.Node }) {
+		x.peerSettings[own[0].Node] = conclusion.PeerSettingsOf(own)
+	}
+	x.devices = mergedDevices(in.Profile, in.Results, x.peerSettings)
 	x.onNCCL = ncclRatesByNode(in.Results)
 	x.hardware = map[string]*record.Topology{}
 	for i := range in.Topologies {

@@ -54,6 +54,7 @@ type Input struct {
 	PairCaveats []string // what the pair tests left out: GPU memory, ports or leaves
 
 	SetupFault  string // why the nodes could not be tested through no fault of theirs, such as a wrong profile
+	HungInNode  bool   // a stage ended with a hang between the GPUs of a node
 	SetupRemedy string // "" if SetupFault includes it
 	OwnError    string // an error of busbw's own tests that did not depend on the nodes
 

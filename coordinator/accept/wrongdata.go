@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -17,12 +16,7 @@ func isWidespread(wrong, nodes int) bool { return 2*wrong > nodes }
 // casts no doubt on busbw or on other nodes.
 func isWrongCopy(r *record.Result) bool { return r.Scope == record.DeviceScope && r.HasWrongData() }
 
-func wrongCopyRemedy(r *record.Result) string {
-	if r.Op == record.GPUToGPU {
-		return conclusion.P2PRepair + "; if they are off, try another driver, and run dcgmi diag -r 3"
-	}
-	return "check the GPU's ECC and Xid errors and the host's memory, and run dcgmi diag -r 3"
-}
+const wrongCopyRemedy = "check the GPU's ECC and Xid errors and the host's memory, and run dcgmi diag -r 3"
 
 // wrongDataFindings returns the failures of a result with wrong data. That of the set keeps all nodes from passing,
 // because the result's times are invalid. A minority with wrong data within the node, where no other takes part, fails.

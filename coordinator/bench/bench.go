@@ -62,7 +62,7 @@ type Bench struct {
 	railsIsolated error       // why traffic cannot cross rails; nil: it can
 	gpu           bool        // buffers are in GPU memory
 	islands       [][]int     // with gpu: each node's island per local rank
-	gpuNotes      []string    // with gpu: added to every result
+	gpuNotes      []string    // with gpu: added to every result of the native engine
 	memoryGaps    record.Gaps // added to every result of a collective
 	ncclKey       string      // the groups that ncclIDs belong to
 	ncclIDs       [][]byte    // ncclUniqueId of each group's communicator

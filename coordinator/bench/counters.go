@@ -23,6 +23,9 @@ func (b *Bench) collectCounters(ctx context.Context, res *record.Result) error {
 	res.Staged = stagedShare(replies)
 	b.ncclSockets = slowestSockets(replies, res.Pairs)
 	b.noteDataDirect(res)
+	if res.OnNCCL() {
+		b.compareNCCLPaths(res, replies)
+	}
 	byName := map[string]*record.Counter{}
 	var names []string
 	for i, r := range replies {

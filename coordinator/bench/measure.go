@@ -139,7 +139,10 @@ func (b *Bench) describePath(c Case, res *record.Result) {
 	if b.verbs != nil && res.Over(record.LinkVerbs) {
 		res.Verbs = b.verbsOf(c)
 	}
-	res.Notes = slices.Concat(res.Notes, b.gpuNotes, b.timingNotes(c), b.layoutNotes(c), b.quotaNotesOf(c))
+	if !c.nccl {
+		res.Notes = slices.Concat(res.Notes, b.gpuNotes)
+	}
+	res.Notes = slices.Concat(res.Notes, b.timingNotes(c), b.layoutNotes(c), b.quotaNotesOf(c))
 	leavesProcess := res.Link != record.LinkMemory && res.Link != record.LinkNone && !b.gpu
 	if leavesProcess || res.Over(record.LinkTCP) || res.Over(record.LinkVerbs) {
 		res.Notes, res.Gaps = append(res.Notes, b.notes...), b.gaps

@@ -490,8 +490,9 @@ type GPUs struct {
 	Models []string `json:"models,omitempty"` // their product names; release 0.3 sends none
 	Memory []int64  `json:"memory,omitempty"` // their total bytes
 	// Islands holds one number per local rank. Ranks with the same number have peer access to each other.
-	Islands []int    `json:"islands,omitempty"`
-	Notes   []string `json:"notes,omitempty"` // why some ranks have no peer access
+	Islands  []int    `json:"islands,omitempty"`
+	Notes    []string `json:"notes,omitempty"`     // why some ranks have no peer access
+	AllPeers bool     `json:"all_peers,omitempty"` // the driver offers it between all, whatever the settings
 
 	Remedy     string `json:"remedy,omitempty"`       // for None
 	OutOfReach bool   `json:"out_of_reach,omitempty"` // with None: the machine does have GPUs

@@ -221,6 +221,7 @@ func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, m
 		stage.Why, stage.NA = skipped.reason, skipped.notApplicable
 	default:
 		stage.Why = EndText(err)
+		a.input.HungInNode = a.input.HungInNode || errors.Is(err, ErrHungInP2P)
 		fmt.Fprintf(a.Errs, "%s: %s\n", s.name, a.brief(err))
 	}
 	if !endsAcceptance(err) {

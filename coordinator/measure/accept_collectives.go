@@ -367,7 +367,7 @@ func (b *blockRun) measure(ctx context.Context, layouts []layout, cases []blockC
 				err = cmp.Or(b.record(r), err)
 			}
 			if err != nil {
-				return err
+				return markHang(&r, err)
 			}
 			b.results = append(b.results, r)
 			b.noteNetworks(b.bench, &r)

@@ -561,3 +561,21 @@ func TestAdviceOnTwoFabrics(t *testing.T) {
 		})
 	}
 }
+
+func TestResultsNameTheNodeWithoutGPUDirect(t *testing.T) {
+	simulate(t, "", func(t *testing.T) {
+		sim, o := racksOf(t, naming.InfiniBand, 2, 2)
+		editLogs(sim, func(_ simcluster.Command, node int, e map[string]string) {
+			if node == 1 {
+				e[record.NCCLTransports] = strings.ReplaceAll(e[record.NCCLTransports], "/GDRDMA", "")
+			}
+		})
+		named := map[string]bool{}
+		for _, r := range readResults(t, filepath.Join(mustAccept(t, sim, o).Dir, resultsName)) {
+			named[r.Effective[record.HostsWithoutGPUDirect]] = true
+		}
+		if delete(named, ""); len(named) != 1 || !named[simcluster.Host(1)] {
+			t.Errorf("named %v", named)
+		}
+	})
+}

@@ -178,6 +178,9 @@ func (l *launcher) conclude(s *search, onNCCL bool) {
 		} else if errors.As(x.err, new(*launch.StartError)) && !launch.LostContact(x.err) { // its worker has said why
 			got += ": " + textfmt.SanitizeText(evidence)
 		}
+		if errors.Is(x.err, ErrHungInP2P) {
+			remedy = record.SuspectP2P
+		}
 		l.drop(x.Member, got, evidence, remedy)
 	}
 	type key struct{ member, subject, got string }

@@ -114,3 +114,24 @@ func TestOnlyAFailureOnNCCLPointsToNCCL(t *testing.T) {
 		})
 	}
 }
+
+func TestHangWithinANodeHasTheHintOfRun(t *testing.T) {
+	for _, nodes := range []int{1, 6} {
+		simulate(t, fmt.Sprint(nodes), func(t *testing.T) {
+			sim, o := gpuAcceptance(t, nodes, 2, "")
+			sim.Fail = func(c simcluster.Command) error {
+				if c.Kind != launch.KindBatch || c.Case.NCCL == nil {
+					return nil
+				}
+				err := crash(0)(c)
+				if f, ok := errors.AsType[*launch.Failure](err); ok {
+					f.TimedOut = true
+				}
+				return err
+			}
+			if got := mustAccept(t, sim, o); !strings.Contains(got.Conclusion.Next, record.SuspectP2P) {
+				t.Error(screenOf(t, got.Report))
+			}
+		})
+	}
+}

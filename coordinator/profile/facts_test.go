@@ -58,7 +58,7 @@ func TestACardDoesNotFitTheProfileOfItsBoard(t *testing.T) {
 // logOn returns an imported all_reduce of 8 GiB.
 func logOn(model string, nodes, perNode int, gbps float64) []record.Result {
 	r := logRow("all_reduce", nodes, nodes*perNode, 8<<30, gbps)
-	r.Config = map[string]string{importedGPUKey: model}
+	r.Config = map[string]string{record.ImportedGPU: model}
 	return []record.Result{r}
 }
 

@@ -234,16 +234,12 @@ func (p *Profile) limitsFor(r *record.Result) string {
 	return strings.Join(same[:min(len(same), 3)], "; or ")
 }
 
-// importedGPUKey is the setting in which an imported result has the GPU model.
-const importedGPUKey = "gpu"
-
 // gpuModelOf returns the GPU model on which a collective ran, or "".
 func gpuModelOf(r *record.Result) string {
-	model := cmp.Or(r.Effective[record.GPUModel], r.Config[importedGPUKey])
-	if _, err := collectives.ParseOp(r.Op); err != nil || model == "NVIDIA Graphics Device" { // a driver's name for any new model
+	if _, err := collectives.ParseOp(r.Op); err != nil {
 		return ""
 	}
-	return model
+	return r.GPUModelName()
 }
 
 // otherModels warns about GPU models in the results that the profile is not for.

@@ -102,7 +102,7 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 		row("avoid", r.avoidance(first))
 	}
 	if r.blamesPeerAccess() {
-		row("fix", conclusion.P2PRepair)
+		row("fix", r.peerSettings().Repair())
 	}
 	row("checks", r.failedChecks())
 	for _, missing := range r.Missing[:min(len(r.Missing), maxNamedNodes)] {
@@ -111,6 +111,14 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 	row("archive", archive)
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// peerSettings returns what the checks rule out on the nodes with a failure.
+func (r *Report) peerSettings() conclusion.PeerSettings {
+	failures := r.Failures()
+	return conclusion.PeerSettingsOf(sliceutil.Filter(r.Findings, func(f record.Finding) bool {
+		return f.Node == "" || slices.ContainsFunc(failures, func(o Outcome) bool { return slices.Contains(o.Nodes, f.Node) })
+	}))
 }
 
 func (r *Report) verdict() string {

@@ -54,7 +54,7 @@ func (t *Tuning) concludeCure(c *conclusion.Conclusion) {
 		c.Note = joinClauses(c.Note, "NCCL_ALGO "+unsafeText)
 	}
 	if slices.Contains(cure.Lines, "export "+conclusion.WithoutP2P) {
-		c.Note = joinClauses(c.Note, conclusion.P2PRepair)
+		c.Note = joinClauses(c.Note, conclusion.PeerSettings{}.Repair())
 	}
 	c.Next = "add to your job, and to further sweeps: " + cmp.Or(strings.Join(cure.Lines, "; "), name)
 }

@@ -26,6 +26,8 @@ type Conclusion struct {
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
 	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
 
+	Path     string `json:"path,omitempty"`       // on NCCL: what carried the data
+	Expected string `json:"expected,omitempty"`   // imports without a profile: what such GPUs should reach
 	Faster   string `json:"faster,omitempty"`     // runs of several algorithms: which is faster at which sizes
 	Advice   string `json:"advice,omitempty"`     // sweeps: what to set, and why
 	Cost     string `json:"cost,omitempty"`       // sweeps and comparisons: GPU memory, start-up time and channels
@@ -87,6 +89,8 @@ const (
 	StatusLabel     = "status"
 	ValidationLabel = "validation"
 	SpeedLabel      = "speed"
+	ExpectedLabel   = "expected"
+	PathLabel       = "path"
 	FasterLabel     = "faster"
 	AdviceLabel     = "advice"
 	CostLabel       = "cost"
@@ -116,7 +120,11 @@ func (c *Conclusion) Rows() [][2]string {
 	add(FasterLabel, c.Faster)
 	add(CostLabel, c.Cost)
 	add(LimitLabel, c.Limit)
-	add(FindingsLabel, c.Behind)
+	add(ExpectedLabel, c.Expected)
+	add(PathLabel, c.Path)
+	if c.Nodes != "FAIL: "+c.Behind {
+		add(FindingsLabel, c.Behind)
+	}
 	add(ChangeLabel, c.Change)
 	add(UnjudgedLabel, c.Unjudged)
 	add(NoteLabel, c.Note)

@@ -10,10 +10,6 @@ import (
 // WithoutP2P is the setting that keeps GPUs from accessing each other's memory.
 const WithoutP2P = record.P2PDisableName + "=1"
 
-// P2PRepair is the lasting fix if only WithoutP2P works.
-const P2PRepair = "peer access between the GPUs does not work: turn off ACS on the PCIe bridges above them, " +
-	"and turn off the IOMMU or boot with iommu=pt (on a rented machine, ask its owner)"
-
 // Next steps after errors that a second try would repeat. busbw run adds its own flags to the first two.
 const (
 	NextWithoutP2P = "run again with " + WithoutP2P

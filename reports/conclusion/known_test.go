@@ -70,7 +70,7 @@ func TestProfileIsMissedOnlyByAFailure(t *testing.T) {
 		numbers, next string
 	}{
 		"": {}, "unknown": {}, "pass": {}, "pass warn warn": {numbers: "2", next: "b"},
-		"warn fail": {missed: true}, "fail unknown pass fail": {missed: true, numbers: "2 3"},
+		"warn fail": {missed: true, next: NextAccept}, "fail unknown pass fail": {missed: true, numbers: "2 3", next: NextAccept},
 	} {
 		var found []record.Finding
 		for i, v := range strings.Fields(verdicts) {

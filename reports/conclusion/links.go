@@ -18,7 +18,7 @@ import (
 // straggler.
 func fromLinkTests(measurements []record.Measurement) Conclusion {
 	c := Conclusion{Verdict: record.Pass}
-	c.Next = "busbw run"
+	c.Next = nextRun
 	var parts []string
 	for _, kind := range []string{naming.Bandwidth, naming.Latency} {
 		tests := selectLinkTests(measurements, kind)
@@ -55,7 +55,7 @@ func fromLinkTests(measurements []record.Measurement) Conclusion {
 		c.setValidation(measurements)
 	}
 	if c.Verdict == record.Fail {
-		c.Next = "busbw check"
+		c.Next = NextCheck
 	}
 	return c
 }

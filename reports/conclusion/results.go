@@ -13,9 +13,15 @@ import (
 // Next steps that a command replaces with its own flags before it prints them.
 const (
 	NextPairs   = "busbw pairs"
+	nextRun     = "busbw run"
+	NextCheck   = "busbw check"
+	NextAccept  = "busbw accept"
 	NextResume  = "run again with --resume FILE to measure what is missing"
 	NextNetwork = WithoutMNNVL + " busbw run --join NODE --engine nccl -e 8G"
 )
+
+// NextWholeLog is the next step after a log that lacks rows.
+const NextWholeLog = "let the test run to its end, and import its whole output"
 
 // FromResults summarizes results, and judges each run by its stored --min.
 func FromResults(results []record.Result) Conclusion {

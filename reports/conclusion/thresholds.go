@@ -79,9 +79,18 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 	if below > 1 {
 		text += fmt.Sprintf("; %d of %d are below it", below, len(order))
 	}
-	c.Speed, c.Found = text, true
+	c.Speed = text
+	c.markMissed(NextCheck)
 	c.Fail(fmt.Sprintf("below %s %s GB/s", source, want))
 	return true
+}
+
+// markMissed records a missed limit. next is the step that finds its cause, unless c has one already.
+func (c *Conclusion) markMissed(next string) {
+	c.Found = true
+	if slices.Contains([]string{"", nextRun, NextNetwork, NextWholeLog}, c.Next) {
+		c.Next = next
+	}
 }
 
 // IsSoakProbe reports whether r is one of the short pair tests of run --soak. They locate a slowdown, and no limit is for them.
@@ -146,11 +155,11 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		if n := len(below); n > 1 {
 			text += fmt.Sprintf("; %d of %d limits are missed", n, judged)
 		}
-		c.Found = true
+		c.markMissed(NextAccept)
 		c.Fail("misses a limit of " + name)
 	case len(warned) > 0:
 		text = fmt.Sprintf("%s gives %s: %s", name, textfmt.Count(len(warned), "warning"), describeFinding(&warned[0]))
-		if c.OK() && warned[0].Remedy != "" {
+		if hasCause := c.Behind != "" && c.Next != "" && !c.Slow; c.OK() && !hasCause && warned[0].Remedy != "" {
 			c.Next = warned[0].Remedy
 		}
 	default:

@@ -311,7 +311,7 @@ func All() []Entry {
 			"NCCL settings in configuration files, which apply to every job that does not override them"},
 		{NCCLSetting, Setup, Reported, Check, noPart, setting, "a setting in saved output that slows NCCL down"},
 		{NCCLEnv, Setup, Reported, Check, noPart, setting, "a setting in an imported log that slows NCCL down"},
-		{NCCLNetwork, Setup, Reported, Check, noPart, setting, "NCCL used sockets instead of RDMA, on some ranks or on all"},
+		{NCCLNetwork, Setup, Reported, Check, noPart, setting, "NCCL used sockets instead of RDMA, or fewer RDMA ports on some hosts"},
 		{NCCLGDR, Setup, Reported, Check, noPart, setting, "NCCL disabled GPUDirect RDMA"},
 		{NCCLPath, Setup, Reported, Check, noPart, setting, "NCCL used host memory instead of peer access between the GPUs of a node"},
 		{NCCLNVLS, Setup, Reported, Check, noPart, setting, "NCCL has no NVLink SHARP (NVLS) channels"},

@@ -3,13 +3,16 @@ package imports
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/imports/nccltests"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -18,7 +21,9 @@ type Ends struct {
 	wrong, hung, failed, truncated, partial int // numbers of runs
 	unread                                  int // runs of which no row could be read, or that have only a summary
 	bad                                     bool
-	empty                                   []string // the texts without a test
+	empty                                   []string        // the texts without a test
+	paths                                   []ncclpath.Path // of each log
+	irregular                               string          // of the first run that has one
 	// The cause and the remedy come from the first bad text that has one.
 	cause, next string
 }
@@ -26,8 +31,14 @@ type Ends struct {
 // Add adds the runs of a text.
 func (e *Ends) Add(t *Text) {
 	e.Join(t.stored)
+	if !t.Own {
+		e.paths = append(e.paths, t.path)
+	}
 	for i := range t.Runs {
 		w := &t.Runs[i]
+		if e.irregular == "" && w.Irregular != "" {
+			e.irregular = fmt.Sprintf("%s (%s)", w.Irregular, textfmt.SanitizeCell(filepath.Base(w.Run)))
+		}
 		if w.Failed {
 			e.wrong++
 		}
@@ -63,6 +74,8 @@ func (e *Ends) Join(o Ends) {
 	e.truncated += o.truncated
 	e.partial += o.partial
 	e.unread += o.unread
+	e.irregular = cmp.Or(e.irregular, o.irregular)
+	e.paths = append(e.paths, o.paths...)
 	e.empty = append(e.empty, o.empty...)
 	if e.cause == "" || o.bad && !e.bad && o.cause != "" {
 		e.cause, e.next = o.cause, o.next
@@ -70,8 +83,10 @@ func (e *Ends) Join(o Ends) {
 	e.bad = e.bad || o.bad
 }
 
-// explainSpeed lists the warnings that the conclusion names even if there are results, because they may explain them.
-var explainSpeed = []string{findingid.SlowDevice, findingid.NCCLAffinity, findingid.NCCLTuner, findingid.Libfabric}
+// Paths returns the path that NCCL took in each log. It is nil if all texts are results files.
+func (e *Ends) Paths() []ncclpath.Path { return e.paths }
+
+const nextCheck = conclusion.NextCheck + "  # on the nodes of the test"
 
 // cause returns why a text has no good result, and what to do about it. In order of precedence: the ranks formed no
 // communicator, a run's own error, a failure or warning among the findings, a straggler.
@@ -84,17 +99,20 @@ func (t *Text) cause() (cause, next string) {
 		w := &t.Runs[i]
 		switch {
 		case w.Cause != "":
-			return w.Cause, w.Remedy
+			return w.Cause, cmp.Or(w.Remedy, nextCheck)
 		case w.Low:
-			return nccltests.TooLow, ""
+			return nccltests.TooLow, nextCheck
 		}
 	}
 	for _, v := range []record.Verdict{record.Fail, record.Warn} {
 		for i := range t.Findings {
-			if f := &t.Findings[i]; f.Verdict == v && (v == record.Fail || t.Records == 0 || slices.Contains(explainSpeed, f.ID)) {
+			if f := &t.Findings[i]; f.Verdict == v && (v == record.Fail || t.Records == 0) {
 				return of(f)
 			}
 		}
+	}
+	if f := nccllog.SlowCause(t.Findings); f != nil && !t.Bad() { // it does not explain a failure
+		return of(f)
 	}
 	if t.straggler != "" {
 		return t.straggler, stragglerRemedy
@@ -194,12 +212,17 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	}
 	if e.bad {
 		c.Verdict = record.Fail
+	} else {
+		c.Note = cmp.Or(c.Note, e.irregular)
 	}
 	switch {
 	case e.cause != "":
-		c.Behind, c.Next = e.cause, e.next
+		c.Behind = e.cause
+		if e.bad || !wrongRows {
+			c.Next = e.next
+		}
 	case e.truncated+e.partial > 0 && c.Next == "":
-		c.Next = "let the test run to its end, and import its whole output"
+		c.Next = conclusion.NextWholeLog
 	}
 	return c
 }

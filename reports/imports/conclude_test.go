@@ -20,7 +20,7 @@ func TestConclude(t *testing.T) {
 		{"stall-after-header.txt", "nothing was measured; 1 test hung or killed before the first row",
 			"the first collective never finished", "suspect the path between GPUs"},
 		{"hash-stripped-truncated-mid-row.txt", "nothing was measured", "", "to its end"},
-		{"perftest-mr-fail-gpu-memory.txt", "nothing was measured; 5 tests FAILED", "GPU memory registration failed", ""},
+		{"perftest-mr-fail-gpu-memory.txt", "nothing was measured; 5 tests FAILED", "GPU memory registration failed", "busbw check"},
 		{"gpu-count-mismatch.txt", "nothing was measured; 1 test FAILED", "invalid device ordinal", "check the placement of ranks"},
 		{"rank-dies-mid-collective.txt", "nothing was measured", "Connection closed by remote peer", "check that peer first"},
 	} {

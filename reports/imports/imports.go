@@ -29,6 +29,7 @@ import (
 	"busbw/reports/imports/parser"
 	"busbw/reports/lineprefix"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
@@ -47,8 +48,9 @@ type Text struct {
 	Warnings    []string               // "name:line: text" for what was skipped or is doubtful
 	Calls       []*PerfCall            // where each perftest ran
 
-	stored    Ends   // what the records of a results file say about their logs
-	straggler string // the worst straggler of a training job, in words
+	path      ncclpath.Path // of NCCL, in the whole text
+	stored    Ends          // what the records of a results file say about their logs
+	straggler string        // the worst straggler of a training job, in words
 }
 
 // Run is one run: what one call of a benchmark printed for one communicator.
@@ -118,6 +120,11 @@ func Load(name string) (l Loaded, err error) {
 
 // File is [Read] for a file, for standard input if name is "-", or for a directory of NCCL Inspector dumps.
 func File(name string, emit func(record.Result) error) (*Text, error) {
+	return TeeFile(name, io.Discard, emit)
+}
+
+// TeeFile is like [File], and writes the decoded text to w, because a pipe cannot be read twice.
+func TeeFile(name string, w io.Writer, emit func(record.Result) error) (*Text, error) {
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return readDir(name, emit)
 	}
@@ -129,6 +136,7 @@ func File(name string, emit func(record.Result) error) (*Text, error) {
 	if name == "-" {
 		name = "stdin"
 	}
+	in.Tee(w)
 	return Read(in, name, emit)
 }
 
@@ -181,7 +189,9 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	case formatJSON:
 		text.straggler, err = readJSON(sink, in)
 	case formatText:
-		err = readLines(sink, nccltests.NewJob(), in)
+		job := nccltests.NewJob()
+		err = readLines(sink, job, in)
+		text.path = ncclpath.Of(job.NCCL.Paths())
 	}
 	if sink.Err() != nil {
 		err = sink.Err()

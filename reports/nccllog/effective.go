@@ -39,6 +39,9 @@ func Effective(r io.Reader) map[string]string {
 	effective[record.NCCLTransports] = l.Transports()
 	effective["nccl GPUDirect RDMA off"] = strings.Join(noGDR, ", ")
 	effective[record.NCCLWarnings] = strings.Join(warnings, record.WarningSeparator)
+	if ports := l.hosts[l.LastHost].Ports; ports > 0 {
+		effective[record.NCCLPorts] = strconv.Itoa(ports)
+	}
 	maps.DeleteFunc(effective, func(_, v string) bool { return v == "" })
 	maps.Copy(effective, l.Env)
 	return effective

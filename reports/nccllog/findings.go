@@ -8,6 +8,7 @@ import (
 
 	"busbw/rdma/completion"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -31,6 +32,8 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 		f.Evidence = []record.Evidence{Quote{what, line}.Evidence(file)}
 		findings = append(findings, f)
 	}
+	findings = l.HostFindings()
+	differing := l.Paths()
 	for _, s := range harmfulSettings {
 		value, ok := l.settings[s.name]
 		if ok && s.harmful(value.Text) && !SettingRefuted(Setting{s.name, value.Text}, l.setByPlugin, l.network.Text) {
@@ -43,18 +46,16 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 	if l.network.Text == "Socket" && (l.channelsVia(ncclpath.Net) > 0 || !singleNode) {
 		add(record.Finding{
 			ID: findingid.NCCLNetwork, Verdict: record.Warn, Subject: "network", Got: "Socket", Want: "IB, if the nodes have RDMA NICs",
-			Remedy: "traffic between nodes goes over TCP; find out why NCCL found no NIC (NCCL_IB_DISABLE, NCCL_IB_HCA, " +
-				"libibverbs, port state)",
+			Remedy: "traffic between nodes goes over TCP; " + l.socketsRemedy(),
 		}, "network", l.network.Line)
 	}
-	if f, ok := l.gpuDirectFinding(file, singleNode); ok {
+	if f, ok := l.gpuDirectFinding(file, singleNode); ok && differing[record.HostsWithoutGPUDirect] == "" {
 		findings = append(findings, f)
 	}
-	p2pDisabled := l.settings["NCCL_P2P_DISABLE"].Text != "" || l.settings["NCCL_P2P_LEVEL"].Text == "LOC"
-	if shm := l.channelsVia(ncclpath.SHM); shm > 0 && p2pDisabled {
+	if shm, remedy := l.channelsVia(ncclpath.SHM), l.sharedMemoryRemedy(); shm > 0 && remedy != "" {
 		add(record.Finding{
 			ID: findingid.NCCLPath, Verdict: record.Warn, Subject: "path between GPUs of a node",
-			Got: fmt.Sprintf("SHM on %d channels", shm), Want: "P2P", Remedy: "a consequence of the setting that disables P2P",
+			Got: "shared host memory (SHM)", Want: "P2P", Remedy: remedy,
 		}, "via", l.channelsLine)
 	}
 	if l.noNVLS {
@@ -70,6 +71,27 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 		findings = append(findings, f)
 	}
 	return slices.Concat(findings, l.warningFindings(file, singleNode, reported), l.hintFindings(file, singleNode))
+}
+
+func (l *Log) socketsRemedy() string {
+	switch {
+	case l.AsksForSockets():
+		return "that is a consequence of the setting that disables RDMA"
+	case l.settings["NCCL_IB_HCA"].Text != "":
+		return "compare NCCL_IB_HCA with the active ports, which busbw check lists"
+	}
+	return "if the nodes have RDMA NICs, run busbw check there: it tests libibverbs and the ports"
+}
+
+// sharedMemoryRemedy returns what to do about channels through host memory, or "" if they may be normal, as between PCIe cards.
+func (l *Log) sharedMemoryRemedy() string {
+	switch {
+	case ForbidsP2P(func(name string) string { return l.settings[name].Text }):
+		return "a consequence of the setting that disables P2P"
+	case hardware.GPUOf(l.GPU).IsModule():
+		return "these GPUs should use NVLink: run busbw check on the node, and let each process see all of its GPUs"
+	}
+	return ""
 }
 
 // gpuDirectFinding returns a warning if NCCL disabled GPUDirect RDMA or did not use it, unless a setting asked for that.
@@ -91,6 +113,12 @@ func (l *Log) gpuDirectFinding(file string, singleNode bool) (f record.Finding, 
 		f.Evidence = []record.Evidence{Quote{"via", l.gdr.stagedLine}.Evidence(file)}
 	default:
 		return f, false
+	}
+	switch {
+	case hardware.GPUOf(l.GPU).Has(hardware.NoGPUDirect):
+		f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "these GPUs do not support it", "", ""
+	case singleNode && !l.hasVerbsChannels():
+		f.Verdict, f.Got, f.Want, f.Remedy = record.NA, f.Got+"; but the job did not need it", "", ""
 	}
 	return f, true
 }

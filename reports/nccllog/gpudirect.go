@@ -61,7 +61,6 @@ func ParseGPUDirect(lines []string) (g GPUDirect) {
 
 // addChannel records whether a channel uses it.
 func (g *GPUDirect) addChannel(host string, c ncclpath.Channel, number int) {
-	const maxHosts = 1 << 16
 	if c.Transport != ncclpath.Net {
 		return
 	}
@@ -118,13 +117,15 @@ func OnlyTooFar(nics []DisabledNIC) bool {
 const (
 	StagedChannels = "NCCL's RDMA channels are staged through host memory (no GDRDMA in their log lines)"
 	StagedRemedy   = "check lsmod (nvidia_peermem), dma-buf support, NCCL_NET_GDR_LEVEL and the GPU–NIC distance"
+	LoadedRemedy   = "nvidia_peermem is loaded, so run busbw check there: it tries to register GPU memory, and shows the GPU–NIC distance"
+	distanceRemedy = "give each GPU a NIC on its PCIe switch (busbw topo), or raise NCCL_NET_GDR_LEVEL"
 	UpgradeForGDR  = "use NCCL 2.23.4 or later"
 )
 
 // ExplainDisabled returns why NCCL disabled GPUDirect RDMA, and what to do. version is NCCL's, or "" if it is unknown.
 func ExplainDisabled(tooFar bool, version string) (why, remedy string) {
 	if tooFar {
-		return "the NIC is too far from the GPU", "give each GPU a NIC on its PCIe switch (busbw topo), or raise NCCL_NET_GDR_LEVEL"
+		return "the NIC is too far from the GPU", distanceRemedy
 	}
 	remedy = "check whether nvidia_peermem is loaded (lsmod) and registered (/sys/kernel/mm/memory_peers); " +
 		"if not, load it after the RDMA drivers, or use dma-buf"

@@ -33,6 +33,7 @@ const (
 type Log struct {
 	Version    string            // of NCCL
 	OFIVersion string            // of aws-ofi-nccl
+	GPU        string            // the model, if the caller knows it
 	LastHost   string            // host that wrote the last line
 	Env        map[string]string // variables that NCCL read since EndJob
 
@@ -41,6 +42,9 @@ type Log struct {
 	channels map[ncclpath.Channel]int // how many there are of each
 	gdr      GPUDirect
 	noNVLS   bool
+
+	hosts             map[string]ncclpath.Host
+	storedDifferences map[string]string // between the hosts; see Restore
 
 	job                        job
 	crowded                    crowding // the worst of all jobs
@@ -90,6 +94,7 @@ type warning struct {
 func New() *Log {
 	return &Log{
 		Env: map[string]string{}, settings: map[string]Quote{}, channels: map[ncclpath.Channel]int{},
+		hosts:    map[string]ncclpath.Host{},
 		ending:   ending{open: map[string]trouble{}, causes: map[string]knownError{}},
 		progress: progress{processes: map[string]*lifetime{}},
 	}
@@ -229,6 +234,7 @@ func (l *Log) parseInfo(message []byte, number int) bool {
 	}
 	l.parseTuner(message, number)
 	l.noteAlgorithm(message)
+	l.notePorts(message)
 	if name, value, ok := parseSetting(message); ok {
 		l.set(name, Quote{value, number})
 		return true
@@ -274,7 +280,11 @@ func (l *Log) parseChannel(message []byte, number int) {
 	if i < 0 {
 		return
 	}
-	c := ncclpath.ParseChannel(quote(message[i+len(" via "):], number).Text)
+	l.addChannel(ncclpath.ParseChannel(quote(message[i+len(" via "):], number).Text), number)
+}
+
+func (l *Log) addChannel(c ncclpath.Channel, number int) {
+	l.updateHost(func(h *ncclpath.Host) { h.Add(c, l.job.provider) })
 	l.gdr.addChannel(l.LastHost, c, number)
 	if n, ok := l.channels[c]; ok || len(l.channels) < maxKept {
 		l.channels[c] = n + 1

@@ -131,3 +131,9 @@ func (l *Log) refutesByFinishing(id string) bool {
 	}
 	return RefutedByResults(id)
 }
+
+// AsksForSockets reports whether a setting turns RDMA off.
+func (l *Log) AsksForSockets() bool {
+	_, ok := l.requested(findingid.RDMADevice)
+	return ok
+}

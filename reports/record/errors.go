@@ -9,9 +9,12 @@ const (
 // P2PDisableName is the variable that avoids the commonest hang within a node.
 const P2PDisableName = "NCCL_P2P_DISABLE"
 
+// P2PLevelName is the variable that sets the distance up to which GPUs use peer access.
+const P2PLevelName = "NCCL_P2P_LEVEL"
+
 // What to suspect if a collective hangs.
 const (
-	SuspectP2P     = "suspect the path between GPUs first (ACS and IOMMU on PCIe: try 2 ranks with NCCL_P2P_DISABLE=1), then the network"
+	SuspectP2P     = "suspect the path between GPUs first: try 2 ranks with NCCL_P2P_DISABLE=1, or run busbw selftest"
 	SuspectNetwork = "suspect the network first (NCCL_SOCKET_IFNAME, NCCL_IB_HCA, routes, firewall), then ACS on PCIe; try each node alone"
 )
 

@@ -1,5 +1,7 @@
 package record
 
+import "cmp"
+
 // Keys of Result.Effective for what NCCL's log shows about a job's surroundings. Each is absent if the log does not.
 const (
 	NCCLTuner         = "nccl tuner"        // the name of the tuner plugin, or NoTuner
@@ -7,9 +9,33 @@ const (
 	NCCLSharedCPUs    = "nccl shared cpus"  // "4 GPUs share 1 CPU"; absent unless GPUs have too few
 	NCCLNodes         = "nccl nodes"        // nNodes of the communicator, which counts an NVLink domain as one node
 	NCCLMNNVL         = "nccl mnnvl"        // "1" if the communicator may use NVLink between nodes, or "0"
+	NCCLPorts         = "nccl rdma ports"   // how many NCCL found on a node
 	LibfabricProvider = "libfabric provider"
 	LibfabricErrors   = "libfabric errors"
 )
 
 // NoTuner is the value of NCCLTuner if NCCL found no plugin.
 const NoTuner = "none"
+
+// Keys of Result.Effective for the hosts on which NCCL took a slower path than on others. Each value is a host list.
+const (
+	HostsOnSockets        = "nccl hosts on sockets"
+	HostsWithoutGPUDirect = "nccl hosts without gpudirect"
+	HostsOnSharedMemory   = "nccl hosts on shared memory"
+	HostsWithFewerPorts   = "nccl hosts with fewer ports"
+)
+
+// UnusedPeerAccess is a key of Result.Effective if NCCL used host memory on a node whose GPUs all have peer access.
+const UnusedPeerAccess = "unused peer access"
+
+// ImportedGPU is the key of Result.Config in which an imported result has the GPU model.
+const ImportedGPU = "gpu"
+
+// GPUModelName returns the model of the GPUs, or "" if it is unknown.
+func (r *Result) GPUModelName() string {
+	model := cmp.Or(r.Effective[GPUModel], r.Config[ImportedGPU])
+	if model == "NVIDIA Graphics Device" { // a driver's name for any new model
+		return ""
+	}
+	return model
+}

@@ -21,7 +21,8 @@ type Text struct {
 	in    *cleaner
 	buf   []byte // buf[at:] is unread
 	at    int
-	err   error // from the source; returned once buf is empty
+	err   error     // from the source; returned once buf is empty
+	tee   io.Writer // may be nil
 	close []func() error
 
 	warnings []string
@@ -109,6 +110,9 @@ func ReadAll(r io.Reader, limit int) ([]byte, error) {
 	}
 	return b, err
 }
+
+// Tee makes t write its clean text to w too. Call it before the first read.
+func (t *Text) Tee(w io.Writer) { t.tee = w }
 
 // TakeWarnings returns the warnings about what was read since the last call, in the form "name: text".
 func (t *Text) TakeWarnings() []string {
@@ -228,6 +232,10 @@ func (t *Text) fill() error {
 			return t.err
 		}
 		t.buf, t.err = t.in.append(t.buf)
+	}
+	if t.tee != nil {
+		_, err := t.tee.Write(t.buf[before:])
+		return err
 	}
 	return nil
 }

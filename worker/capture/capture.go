@@ -93,11 +93,20 @@ func judgeText(text, device string, gbps float64) (Reading, error) {
 	got := judgeSections(all, device, gbps)
 	got.Facts, got.parts = collectFacts(all), collectParts(all)
 	for _, job := range jobs {
+		got.Findings = append(got.Findings, differingHosts(job, got.Findings)...)
 		got.Benchmark = got.Benchmark || job.HasTest
 		got.failure = cmp.Or(got.failure, job.Failure(len(got.outputs) > 0))
 	}
 	got.progress = logs.CheckNodes(jobs, got.Findings)
 	return got, nil
+}
+
+// differingHosts returns the findings about hosts on which NCCL took a slower path, unless found names them already.
+func differingHosts(job *logs.Job, found []record.Finding) []record.Finding {
+	namesGPUDirect := slices.ContainsFunc(found, func(f record.Finding) bool {
+		return f.ID == findingid.GPUDirect && (f.Verdict == record.Warn || f.Verdict == record.Fail)
+	})
+	return slices.DeleteFunc(job.NCCL.HostFindings(), func(f record.Finding) bool { return f.ID == findingid.NCCLGDR && namesGPUDirect })
 }
 
 // readJobs reads the job in each input of a text, and sets it in that input's sections.

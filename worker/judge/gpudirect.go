@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
@@ -110,8 +111,8 @@ func (d GPUDirect) allEvidence() (all []record.Evidence) {
 		}
 		all = append(all, d.evidence(name, state))
 	}
-	addEvidence("nvidia_peermem", d.Module, "loaded")
-	addEvidence("memory_peers", d.Registered, "registered")
+	addEvidence(moduleEvidence, d.Module, "loaded")
+	addEvidence(registryEvidence, d.Registered, "registered")
 	addEvidence("dma-buf", d.DMABuf, "exported")
 	if d.NCCL != "" {
 		all = append(all, d.evidence("NCCL version", d.NCCL))
@@ -120,6 +121,27 @@ func (d GPUDirect) allEvidence() (all []record.Evidence) {
 		all = append(all, d.evidence("disabled for", joinNames(d.Disabled)))
 	}
 	return all
+}
+
+// The sources of evidence about the peer memory module.
+const (
+	moduleEvidence   = "nvidia_peermem"
+	registryEvidence = "memory_peers"
+)
+
+// ShowsPeerModule reports whether a finding of GPUDirectRDMA knows the state of the peer memory module.
+func ShowsPeerModule(f record.Finding) bool {
+	return slices.ContainsFunc(f.Evidence, func(e record.Evidence) bool {
+		return strings.HasSuffix(e.From, moduleEvidence) || strings.HasSuffix(e.From, registryEvidence)
+	})
+}
+
+// unlessLoaded returns a remedy that NCCL's log suggests, unless it suspects a module that is loaded.
+func (d GPUDirect) unlessLoaded(remedy string) string {
+	if is(d.Module, true) && !d.TooFar {
+		return nccllog.LoadedRemedy
+	}
+	return remedy
 }
 
 // mayUseDMABuf reports whether nothing has tried dma-buf, not even NCCL.
@@ -153,13 +175,13 @@ func (d GPUDirect) judgeSigns(f *record.Finding) {
 			f.Verdict = record.Warn
 		}
 	case d.Staged && !off && !moduleInDoubt:
-		f.Verdict, f.Got, f.Remedy = record.Warn, nccllog.StagedChannels, nccllog.StagedRemedy
+		f.Verdict, f.Got, f.Remedy = record.Warn, nccllog.StagedChannels, d.unlessLoaded(nccllog.StagedRemedy)
 	case off && !d.TooFar && is(d.Module, true) && nccllog.MissesPeermem(d.NCCL):
 		f.Verdict, f.Got = record.Fail, "software mismatch: the module is loaded, but NCCL "+d.NCCL+" looks for its old name"
 		f.Remedy = nccllog.UpgradeForGDR + "; the module itself is fine"
 	case off:
 		why, remedy := nccllog.ExplainDisabled(d.TooFar, d.NCCL)
-		f.Verdict, f.Got, f.Remedy = record.Fail, "NCCL disabled GPUDirect for "+joinNames(d.Disabled)+"; "+why, remedy
+		f.Verdict, f.Got, f.Remedy = record.Fail, "NCCL disabled GPUDirect for "+joinNames(d.Disabled)+"; "+why, d.unlessLoaded(remedy)
 	case is(d.Registered, true):
 		f.Got = "a peer memory module is registered, but registering GPU memory was not tested"
 	case is(d.DMABuf, true):

@@ -34,7 +34,7 @@ func TestSmallHangInRun(t *testing.T) {
 func TestSmallHangInSweep(t *testing.T) {
 	u := withBlockedPeers(t)
 	out := u.enter("busbw sweep --env NCCL_P2P_DISABLE=1 -e 32K --aa 1 --launches 4 --output s"+oneTest+hangTimeout, 3)
-	expectAll(t, out, "advice use "+conclusion.WithoutP2P, conclusion.P2PRepair)
+	expectAll(t, out, "advice use "+conclusion.WithoutP2P, conclusion.PeerSettings{}.Repair())
 	out += u.enter("busbw results show s", 3)
 	if strings.Contains(out, "--resume") || strings.Contains(out, "no effect") {
 		t.Error("expected neither --resume nor a setting without effect")
@@ -48,7 +48,7 @@ func TestSmallHangInSweep(t *testing.T) {
 
 func TestSmallHangInSelftest(t *testing.T) {
 	u := withBlockedPeers(t)
-	expectAll(t, u.enter("busbw selftest -e 8"+hangTimeout, 3), conclusion.P2PRepair)
+	expectAll(t, u.enter("busbw selftest -e 8"+hangTimeout, 3), conclusion.PeerSettings{ACSOff: true, IOMMUOff: true}.Repair())
 	report := selftest.Report{Outcomes: readSelftest(t, u.dir).outcomes(t)}
 	if failed := report.Failures(); len(failed) != 1 || failed[0].Layer != selftest.NCCL || failed[0].Avoid != conclusion.WithoutP2P {
 		t.Errorf("expected only NCCL to fail, and the variable to avoid that: %+v", failed)

@@ -66,6 +66,7 @@ func (r *runner) assignGPUs(d *gpu.Driver, all []gpu.Info, before int) launch.GP
 	if err != nil {
 		return launch.GPUs{None: err.Error(), Remedy: gpu.Remedy(err), OutOfReach: true}
 	}
+	reply.AllPeers = r.offersAllPeers()
 	at := sliceutil.Map(r.gpus.own, func(g gpu.Info) string { return strings.ToLower(g.PCI) })
 	for i, p := range topo.PlacesAt(r.root, r.first, at) {
 		if p.CPUs != nil {
@@ -74,6 +75,21 @@ func (r *runner) assignGPUs(d *gpu.Driver, all []gpu.Info, before int) launch.GP
 	}
 	r.watchGPUs(at, len(slices.Compact(slices.Sorted(slices.Values(reply.Islands)))) == 1)
 	return reply
+}
+
+// offersAllPeers reports whether the driver offers peer access between all GPUs of the ranks.
+func (r *runner) offersAllPeers() bool {
+	for _, a := range r.gpus.own {
+		for _, b := range r.gpus.own {
+			if a.Ordinal == b.Ordinal {
+				continue
+			}
+			if can, err := r.gpus.driver.CanAccess(a, b); err != nil || !can {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 // findIslands assigns each rank to the first island with whose members it has mutual peer access.

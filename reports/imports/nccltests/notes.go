@@ -78,6 +78,7 @@ func (w *testRun) noteCurve(run *runRows) {
 		w.Notef("the first size took %.1f times as long as the next, which indicates warm-up", factor)
 	}
 	if d, ok := sweep.Drop(); ok {
+		w.Irregular = fmt.Sprintf("busbw drops by %.0f %% from %s on", 100*(1-d.After/d.Before), textfmt.Size(d.Bytes))
 		w.Notef("busbw falls at %s and stays low to the end: at most %.4g GB/s, %.0f %% below the %.4g GB/s reached before: "+
 			"large messages take another path, algorithm or protocol, or a buffer or link is congested",
 			textfmt.Size(d.Bytes), d.After, 100*(1-d.After/d.Before), d.Before)
@@ -90,6 +91,10 @@ func (w *testRun) noteCurve(run *runRows) {
 		}
 	}
 	dips := sweep.Dips()
+	if len(dips) > 0 && w.Irregular == "" {
+		w.Irregular = fmt.Sprintf("busbw dips by %.0f %% at %s, probably at a change of algorithm or protocol",
+			100*dips[0].Depth, textfmt.Size(dips[0].Bytes))
+	}
 	for _, d := range dips[:min(len(dips), maxDips)] {
 		both := ""
 		if d.Measured[curve.OutOfPlace] && d.Measured[curve.InPlace] {

@@ -12,6 +12,7 @@ import (
 	"busbw/collectives"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -167,9 +168,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 		Config: map[string]string{},
 	}
 	effective := s.NCCL.Surroundings()
-	if transports := s.NCCL.Transports(); transports != "" {
-		effective[record.NCCLTransports] = transports
-	}
+	maps.Copy(effective, s.NCCL.Paths())
 	if s.NCCL.RanNVLS() {
 		effective[record.NCCLRanNVLS] = "ran"
 	}
@@ -209,7 +208,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 		r.Config["aws_ofi_nccl_version"] = s.NCCL.OFIVersion
 	}
 	if len(run.devices) > 0 && run.devices[0].name != "" {
-		r.Config["gpu"] = run.devices[0].name
+		r.Config[record.ImportedGPU], s.NCCL.GPU = run.devices[0].name, run.devices[0].name
 	}
 	if run.label != "" {
 		r.Config[strings.Join(blk.layout.leading[:blk.layout.labelColumns()], " ")] = run.label
@@ -273,8 +272,10 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 		w.Fail(parser.Hang, hung+"; "+cause.What, cause.Remedy)
 	case len(w.Hosts) > 1:
 		w.Fail(parser.Hang, hung, record.SuspectNetwork)
+	case nccllog.ForbidsP2P(func(name string) string { return cmp.Or(s.NCCL.Env[name], blk.cmd.env[name], blk.exports[name]) }):
+		w.Fail(parser.Hang, hung, "peer access is off already: run busbw selftest, which tries the driver and shared memory")
 	default:
-		w.Fail(parser.Hang, hung, record.SuspectP2P)
+		w.Fail(parser.Hang, hung, record.SuspectP2P+"; ACS and the IOMMU are the usual causes")
 	}
 	w.resolveCrash(&s.failures, failure)
 	if w.Rows > 0 && w.State == parser.NoSummary && failure != "" {

@@ -30,6 +30,7 @@ type TestRun struct {
 	Wrong     *int64   // wrong values as printed
 	Failed    bool     // the tool reported wrong data
 	Low       bool     // the tool reported a bandwidth below its required minimum
+	Irregular string   // the first drop or dip of its bandwidth over the sizes, in a few words
 	Notes     []string // doubts and remarks about its rows
 	Says      []string // its rows in words, for tools with unusual units
 }

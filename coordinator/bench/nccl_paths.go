@@ -1,0 +1,19 @@
+package bench
+
+import (
+	"busbw/coordinator/launch"
+	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
+)
+
+// compareNCCLPaths records the nodes on which NCCL took a slower path than on others, or than their driver offers.
+func (b *Bench) compareNCCLPaths(res *record.Result, replies []launch.PortsReply) {
+	hosts := map[string]ncclpath.Host{}
+	for i, r := range replies {
+		hosts[b.Nodes[i].Host] = ncclpath.HostOf(r.Effective)
+		if b.opened[i].GPUs.AllPeers && ncclpath.Of(r.Effective).SharedMemory {
+			res.Effective = mergeEffective(res.Effective, map[string]string{record.UnusedPeerAccess: "offered by the driver"})
+		}
+	}
+	res.Effective = mergeEffective(res.Effective, ncclpath.Differences(hosts))
+}

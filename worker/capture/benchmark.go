@@ -1,0 +1,45 @@
+package capture
+
+import (
+	"bytes"
+	"slices"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/worker/capture/logs"
+	"busbw/worker/judge"
+)
+
+// maxBenchmarkBytes bounds a BenchmarkLog, because checking a text takes far longer than importing it.
+const maxBenchmarkBytes = 4 << 20
+
+// A BenchmarkLog is a writer that receives the text of an import, to check what else it shows. The zero value is ready to use.
+type BenchmarkLog struct {
+	text    bytes.Buffer
+	tooLong bool
+}
+
+func (b *BenchmarkLog) Write(p []byte) (int, error) {
+	if b.tooLong = b.tooLong || b.text.Len()+len(p) > maxBenchmarkBytes; b.tooLong {
+		return len(p), nil
+	}
+	return b.text.Write(p)
+}
+
+// Problems returns the warnings and failures in the text, except those that package nccllog finds by itself. A part of a text
+// may lack what refutes a finding, so one that is too long has none.
+func (b *BenchmarkLog) Problems() []record.Finding {
+	if b.tooLong {
+		return nil
+	}
+	got, err := Read(&b.text, "", 0)
+	if err != nil { // it holds nothing but the benchmark
+		return nil
+	}
+	ofJob := []string{findingid.NCCLMessage, findingid.TestFailure, findingid.Output}
+	return sliceutil.Filter(logs.FollowLostPeers(got.Findings, got.Writers), func(f record.Finding) bool {
+		isKnown := slices.Contains(ofJob, f.ID) || f.ID == findingid.GPUDirect && !judge.ShowsPeerModule(f)
+		return !isKnown && (f.Verdict == record.Warn || f.Verdict == record.Fail)
+	})
+}
