@@ -115,7 +115,8 @@ var fieldCases = []struct {
 	{"env-compare-dual-hca-mtu-build.txt", []runSummary{{"all_gather", 2, "node-a node-b", 1, Complete, -1, 0, ""}}, 2, []rowFields{
 		{1, 17179869184, false, 453650, 37.87, 18.94, 0}, {1, 17179869184, true, 410049, 41.90, 20.95, 0}}, "", ""},
 	{"env-leftover-p2p-level-loc.txt", nil, 0, nil,
-		"nccl-env NCCL_P2P_LEVEL LOC|nccl-path path between GPUs of a node SHM on 2 channels|nccl-nvls NVLink SHARP 0 nvls channels", ""},
+		"nccl-env NCCL_P2P_LEVEL LOC|nccl-path path between GPUs of a node shared host memory (SHM)|" +
+			"nccl-nvls NVLink SHARP 0 nvls channels", ""},
 	{"gpu-count-mismatch.txt", []runSummary{{"", 0, "", 0, Failed, -1, -1, ""}}, 1, nil,
 		"rank 13 on 10.0.0.138, rank 15 on 10.0.0.138, rank 8 on 10.0.0.138|more ranks than GPUs|found no GPU|8 requested " +
 			"but only 4|rank 1 with exit code 2", ""},
