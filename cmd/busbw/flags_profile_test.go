@@ -57,7 +57,7 @@ func TestNetworkOfALog(t *testing.T) {
 		{h100, 190, "--profile auto", 3, "8 × 400 Gb/s is assumed"},
 		{h100, 190, "--network 4x400-roce", 0, "at least 150 GB/s"},
 		{"NVIDIA H200 NVL", 10, "--network 4x400", 0, "No limit of this profile applies"},
-		{"NVIDIA H200 NVL", 10, "--network 1x100", 0, "43 % of the line rate"}, // half of the buffer enters each node
+		{"NVIDIA H200 NVL", 10, "--network 1x100", 0, "80 % of the line rate"},
 		{"NVIDIA H200 NVL", 10, "--profile auto", 0, "a profile for the NVIDIA H200 NVL"},
 		{"NVIDIA A100 80GB PCIe", 10, "--profile auto", 0, "busbw profile learn"}, // a100-pcie-bridge has only four GPUs
 		{h100, 190, "--network 400", 2, "such as 8x400"},

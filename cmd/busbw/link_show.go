@@ -64,7 +64,7 @@ func linkColumns(latency, gbits bool) []linkColumn {
 			if r.Limit == nil || r.Limit.GBps <= 0 {
 				return textfmt.None
 			}
-			return textfmt.Percent(rate(r, s) / r.Limit.GBps)
+			return textfmt.Percent(rate(r, s) / r.Ceiling().GBps)
 		}},
 		{"MESSAGES/s", 12, 0, func(_ *record.Result, s *stats.Stats) string { return textfmt.Rate(1e-6/s.Median) + " M" }},
 	}
@@ -101,7 +101,7 @@ func (s *linkScreen) row(r record.Result) {
 			head += ", GPU memory"
 		}
 		if r.Limit != nil {
-			head += fmt.Sprintf("; SHARE is of the limit: %s (%s)", r.Limit, r.Limit.How)
+			head += fmt.Sprintf("; SHARE is of the limit: %s (%s)", r.Ceiling(), r.Limit.How)
 		}
 		fmt.Fprintln(s.out)
 		terminal.Notice(s.out, head)

@@ -323,7 +323,7 @@ func (in *Input) largestAllReduce() (best *record.Result, gbps float64) {
 func (in *Input) hasOnlyLineRate() bool {
 	r, _ := in.largestAllReduce()
 	hasLimits := in.Profile != nil && len(in.Profile.Limits) > 0
-	return r != nil && r.Limit != nil && r.Limit.IsLineRate() && !hasLimits
+	return r != nil && r.Ceiling().Line.GBps > 0 && !hasLimits
 }
 
 // limitText returns the hardware limit of the largest test and the share of it that was reached. It returns "" if
@@ -343,7 +343,15 @@ func (in *Input) limitText() string {
 	if r == nil || r.Limit == nil || r.Limit.GBps <= 0 || v > record.LimitTolerance*r.Limit.GBps {
 		return ""
 	}
-	return fmt.Sprintf("%s: %.0f %% reached", r.Limit, 100*min(1, v/r.Limit.GBps))
+	c := r.Ceiling()
+	share := v / c.GBps
+	if share > record.LimitTolerance && c.Algorithm != "" {
+		return fmt.Sprintf("%s: %.0f %% reached (as a ring; other algorithms send less)", c, 100*share)
+	}
+	if share <= record.LimitTolerance {
+		share = min(1, share)
+	}
+	return fmt.Sprintf("%s: %.0f %% reached", c, 100*share)
 }
 
 // Attachments returns the conclusion, findings and diagnoses of a pair test, for pages that show its results. The input

@@ -8,6 +8,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -272,8 +273,10 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 	}
 	b.machine.Wire = least * float64(len(nodes)) // all nodes send at once
 	b.machine.WireName, b.machine.WireHow = record.LineRateLimit, "speed that the kernel reports for "+nodes[where].Iface
-	return []string{fmt.Sprintf("NIC line rate: %s GB/s per node (%s%s)", textfmt.PreciseRate(least), nodes[where].Iface,
-		slowestOn(b.Nodes, nodes, func(n launch.OpenReply) float64 { return *n.LineGBps }))}
+	rates := sliceutil.Map(nodes, func(n launch.OpenReply) record.LineRate { return n.Narrowed.Lower(record.LineRate{GBps: *n.LineGBps}) })
+	b.machine.Line = lowestRate(rates)
+	how := nodes[where].Iface + slowestOn(b.Nodes, nodes, func(n launch.OpenReply) float64 { return *n.LineGBps })
+	return []string{"NIC line rate: " + b.describeLineRate(rates, least, how)}
 }
 
 // setRDMAWireLimit is setWireLimit for RDMA ports. It counts payload only.
@@ -296,8 +299,9 @@ func (b *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 			b.Nodes[where].Host, how)}
 	}
 	b.machine.Wire, b.machine.WireName, b.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how
-	return []string{fmt.Sprintf("NIC line rate: %s GB/s per node (%s%s)",
-		textfmt.PreciseRate(least), how, b.slowestPortsOn(nodes, used, mtu))}
+	rates := lineRates(nodes, used, mtu)
+	b.machine.Line, b.machine.LineOfOnePort = lowestRate(rates), lowestRate(lineRates(nodes, firstPorts, mtu))
+	return []string{"NIC line rate: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, used, mtu))}
 }
 
 // slowestNodeRate returns the lowest payload rate of any node's ports in GB/s, its source, and that node. The rate

@@ -35,40 +35,6 @@ func memoryBytes(op collectives.Op, n int) float64 {
 	}
 }
 
-// crossBytes returns the minimum inter-node traffic of a group of n ranks spread evenly over k nodes, in units of
-// S. In all_gather and reduce_scatter each node lacks (k−1)/k of S; all_reduce is both combined.
-func crossBytes(op collectives.Op, n, k int) float64 {
-	f := float64(k - 1)
-	switch op {
-	case collectives.AllReduce:
-		return 2 * f
-	case collectives.AllToAll:
-		return float64(n) * f / float64(k)
-	case collectives.Gather, collectives.Scatter:
-		return f / float64(k)
-	case collectives.SendRecv:
-		if k < 2 {
-			return 0
-		}
-		return float64(k)
-	default:
-		return f
-	}
-}
-
-// rootBytes returns what the root's node must send or receive among k nodes, in units of S. It is 0 for operations
-// without a root.
-func rootBytes(op collectives.Op, k int) float64 {
-	switch op {
-	case collectives.Broadcast, collectives.Reduce:
-		return 1
-	case collectives.Gather, collectives.Scatter:
-		return float64(k-1) / float64(k)
-	default:
-		return 0
-	}
-}
-
 // Machine holds the rates from which limits are computed, in GB/s; 0 means unknown. The How fields describe where a
 // rate comes from.
 type Machine struct {
@@ -81,6 +47,9 @@ type Machine struct {
 	PeerName  string
 	PeerHow   string
 	Shared    int // number of nodes that share one machine's memory
+
+	// The line rate of the slowest node, with all ports of its ranks and with one of each. Bound does not use them.
+	Line, LineOfOnePort record.LineRate
 }
 
 // Bound returns the limit of busbw in GB/s per rank, with its name and source. A group has n ranks on k nodes, and
@@ -106,13 +75,14 @@ func (m Machine) Bound(op collectives.Op, n, k, groups, nodes int) (name, how st
 			worst, name, how = t, m.PeerName, m.PeerHow
 		}
 	}
-	if cross := crossBytes(op, n, k) * float64(groups); cross > 0 {
+	traffic := record.Traffic{Op: op, Ranks: n, Nodes: k}
+	if cross := traffic.MinBytes() * float64(groups); cross > 0 {
 		if m.Wire == 0 {
 			return "", "", 0, false // the wire may be the limit, and its rate is unknown
 		}
 		t := cross / m.Wire
 		if m.WireName == record.LineRateLimit { // loopback is bound by CPU time, regardless of direction
-			t = max(t, rootBytes(op, k)*float64(groups*k)/m.Wire)
+			t = max(t, traffic.RootBytes()*float64(groups*k)/m.Wire)
 		}
 		if t > worst {
 			worst, name, how = t, m.WireName, m.WireHow

@@ -177,17 +177,6 @@ func (p *LinkTester) addGPUEnd(r *record.Result, node int, wrong *int64) {
 	r.Notes = append(slices.Clip(r.Notes), textfmt.Clean(note, 400))
 }
 
-// linkLimit returns the payload rate between two ports, or nil if it is unknown.
-func linkLimit(a, b launch.Rail) *record.Limit {
-	mtu := min(a.MTU, b.MTU)
-	ga, how := railRate([]launch.Rail{a}, mtu)
-	gb, _ := railRate([]launch.Rail{b}, mtu)
-	if g := min(ga, gb); g > 0 {
-		return &record.Limit{Name: record.LineRateLimit, GBps: g, How: how}
-	}
-	return nil
-}
-
 func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes) record.Result {
 	a, b := p.rails[ab[0]], p.rails[ab[1]]
 	r := record.Result{
@@ -219,7 +208,7 @@ func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes
 		if t.Both {
 			r.Notes = append(r.Notes, "both directions at once; bandwidth is per direction")
 		}
-		r.Limit = linkLimit(a, b)
+		r.Limit = linkLimit(a, b, []launch.Rail{a}, []launch.Rail{b})
 	}
 	if times.Messages > len(times.Seconds) && r.Mode == record.PingPong {
 		r.Notes = append(r.Notes,

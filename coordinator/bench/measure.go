@@ -13,7 +13,6 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -292,7 +291,7 @@ func (b *Bench) config() map[string]string {
 func (b *Bench) limitOf(c Case) *record.Limit {
 	m := b.machine
 	if c.nccl {
-		m.Wire, m.WireName, m.WireHow = b.ncclWire, record.LineRateLimit, b.ncclHow
+		m.Wire, m.WireName, m.WireHow, m.Line = b.ncclWire, record.LineRateLimit, b.ncclHow, b.ncclLine
 	}
 	return b.limitOn(m, c)
 }
@@ -302,6 +301,7 @@ func (b *Bench) limitOn(m Machine, c Case) *record.Limit {
 	k := len(slices.Compact(slices.Clone(c.params.Nodes))) // ranks are numbered node-major
 	if c.port > 0 {
 		m.Wire /= float64(b.railsPerRank())
+		m.Line = m.LineOfOnePort
 		m.WireHow += fmt.Sprintf(", 1 in %d of them in use", b.railsPerRank())
 	}
 	name, how, gbps, ok := m.Bound(c.op, len(c.groups[0]), k, b.concurrentGroups(c, k), len(b.Nodes))
@@ -317,12 +317,12 @@ func (b *Bench) limitOn(m Machine, c Case) *record.Limit {
 	case record.LineRateLimit:
 		l.Rate, l.Each = m.Wire/float64(len(b.Nodes)), "node"
 		if c.pairs != nil { // idle nodes add nothing to a pair
-			rails := sliceutil.Count(c.pairs, func(p record.Pair) bool { return p.A == c.pairs[0].A })
-			l.GBps = min(l.GBps, l.Rate/float64(rails))
+			l.GBps = min(l.GBps, l.Rate/float64(c.railsAtOnce()))
 		}
 	case m.PeerName:
 		l.Rate, l.Each = m.Peer, "rank"
 	}
+	l.Line = b.lineRateOf(m, c, k, l)
 	return l
 }
 

@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -88,21 +89,24 @@ func (b *Bench) WhyNoFP8(ctx context.Context) (string, error) {
 	return "", nil
 }
 
-// setNCCLWireLimit sets NCCL's inter-node limit and returns header lines. NCCL uses every active port that its
+// maxMTU gives the highest payload rate.
+const maxMTU = 4096
+
+// setNCCLWireLimit sets NCCL's inter-node limit and returns header lines. NCCL may use every active port that its
 // settings allow, regardless of the number of ranks.
 func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 	if !b.req.OnNCCL() || len(nodes) < 2 {
 		return nil
 	}
-	const mtu = 4096 // the largest MTU, which gives the highest payload rate
 	allowed := func(r launch.RDMA) []launch.Rail { return r.Ports }
-	least, how, _ := slowestNodeRate(nodes, allowed, mtu)
+	least, how, _ := slowestNodeRate(nodes, allowed, maxMTU)
 	if least == 0 {
 		return []string{"NIC line rate for NCCL: that of the interfaces that it chooses for its sockets, if the kernel knows it"}
 	}
 	b.ncclWire, b.ncclHow = least*float64(len(nodes)), how
-	return []string{fmt.Sprintf("NIC line rate for NCCL: %s GB/s per node (%s%s)",
-		textfmt.PreciseRate(least), how, b.slowestPortsOn(nodes, allowed, mtu))}
+	rates := lineRates(nodes, likelyPortsOfNCCL, maxMTU)
+	b.ncclLine = lowestRate(rates)
+	return []string{"NIC line rate for NCCL: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, allowed, maxMTU))}
 }
 
 // slowestSockets returns the interfaces of NCCL's sockets on the node where their rate is lowest. In a pair test only
@@ -115,7 +119,12 @@ func slowestSockets(replies []launch.PortsReply, pairs []record.Pair) launch.Int
 		}
 		replies = active
 	}
-	return slices.MinFunc(replies, func(a, b launch.PortsReply) int { return cmp.Compare(a.Sockets.LineGBps, b.Sockets.LineGBps) }).Sockets
+	all := sliceutil.Map(replies, func(r launch.PortsReply) launch.Interfaces { return r.Sockets })
+	slowest := slices.MinFunc(all, func(a, b launch.Interfaces) int { return cmp.Compare(a.LineGBps, b.LineGBps) })
+	for _, sockets := range all {
+		slowest.Narrowed = slowest.Narrowed.Lower(sockets.Narrowed)
+	}
+	return slowest
 }
 
 // setSocketLimit gives a test that NCCL ran over sockets the line rate of their interfaces as its limit.
@@ -127,7 +136,7 @@ func (b *Bench) setSocketLimit(c Case, res *record.Result) {
 	}
 	m, names := b.machine, textfmt.Clean(b.ncclSockets.Names, 100)
 	m.Wire, m.WireName = b.ncclSockets.LineGBps*float64(len(b.Nodes)), record.LineRateLimit
-	m.WireHow = "speed that the kernel reports for " + names
+	m.WireHow, m.Line = "speed that the kernel reports for "+names, b.ncclSockets.Narrowed
 	res.Limit = b.limitOn(m, c)
 	measured := record.MergeLaunches([]record.Result{*res})
 	if share, _ := measured.Share(); share > record.LimitTolerance { // that must not make the result invalid

@@ -311,10 +311,29 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record
 
 // lineRate returns the payload rate of the fastest of the pairs' links, or nil if no rate is known.
 func (t *PairTester) lineRate(pairs []record.Pair) (limit *record.Limit) {
+	busy := map[int][]launch.Rail{} // by node
+	for _, p := range pairs {
+		busy[p.A] = append(busy[p.A], t.bench.railOf(p.A, p.Rail))
+		busy[p.B] = append(busy[p.B], t.bench.railOf(p.B, p.Rail))
+	}
+	var widest record.LineRate
 	for _, p := range pairs {
 		a, b := t.bench.railOf(p.A, p.Rail), t.bench.railOf(p.B, p.Rail)
-		if l := linkLimit(a, b); l != nil && (limit == nil || l.GBps > limit.GBps) {
+		l := linkLimit(a, b, busy[p.A], busy[p.B])
+		if l == nil {
+			continue
+		}
+		if line := l.Line.Lower(record.LineRate{GBps: l.GBps}); line.GBps > widest.GBps {
+			widest = line
+		}
+		if limit == nil || l.GBps > limit.GBps {
 			limit = l
+		}
+	}
+	if limit != nil {
+		limit.Line = record.LineRate{}
+		if widest.GBps < limit.GBps {
+			limit.Line = widest
 		}
 	}
 	return limit

@@ -56,6 +56,7 @@ type OpenReply struct {
 	SupportsGPUBurn bool                   `json:"heats,omitempty"`    // it supports the GPU burn command
 	Iface           string                 `json:"iface,omitempty"`
 	LineGBps        *float64               `json:"line_gb_per_s,omitempty"` // line rate of the interface, if the kernel knows it
+	Narrowed        record.LineRate        `json:"narrowed,omitzero"`       // set if its slot carries less
 	Faster          []SpareInterface       `json:"faster,omitempty"`
 	RDMA            RDMA                   `json:"rdma"`
 	Files           []settings.FileSetting `json:"files,omitempty"` // settings from the node's nccl.conf files
@@ -350,6 +351,8 @@ type RDMA struct {
 	Data       []DataPort `json:"data,omitempty"`
 	QPs        int        `json:"qps,omitempty"`         // queue pairs per connection
 	DefaultQPs bool       `json:"default_qps,omitempty"` // nobody has chosen QPs, so RailsBody may change it
+
+	HasNearest bool `json:"has_nearest,omitempty"` // with Ports: Rails has every data port that is nearest to a GPU in use
 }
 
 // DataPort says on which network a port is.
@@ -392,6 +395,8 @@ type Rail struct {
 
 	GID         string `json:"gid,omitempty"`          // RoCE: index and version of the first port's GID, "3 v2"
 	BondMembers int    `json:"bond_members,omitempty"` // links over which a port's bond spreads its queue pairs
+
+	Wiring record.Wiring `json:"wiring,omitzero"` // of the first port
 }
 
 // JoinReply describes the connected queue pairs.
@@ -424,6 +429,8 @@ type PortsReply struct {
 type Interfaces struct {
 	Names    string  `json:"names"`         // joined by commas
 	LineGBps float64 `json:"line_gb_per_s"` // of all together
+
+	Narrowed record.LineRate `json:"narrowed,omitzero"` // set if their slots carry less
 }
 
 // NVLinkTraffic is the NVLink traffic of one GPU during the timed phase of a case.

@@ -61,6 +61,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 		t.noteMeanShares(&r)
 		if r.Root != nil && r.Limit != nil && r.Limit.Name == record.LineRateLimit && !t.OneMachine {
 			t.LineGBps = min(cmp.Or(t.LineGBps, r.Limit.GBps), r.Limit.GBps) // fewer pairs can share a higher limit
+			t.fullGBps = min(cmp.Or(t.fullGBps, t.LineGBps), r.LineRate().GBps)
 		}
 		for _, s := range samplesOf(r) {
 			s.Test = test + 1

@@ -229,13 +229,13 @@ func (t *Table) warnFarBelowLineRate(r *Report) {
 	if len(r.Levels) == 0 || t.OneMachine {
 		return
 	}
-	lv := r.Levels[0]
-	if lv.Absolute > 0 || !straggler.LineRate.Slow(lv.Typical*float64(t.railsPerPort()), t.LineGBps) {
+	lv, line := r.Levels[0], cmp.Or(t.fullGBps, t.LineGBps)
+	if lv.Absolute > 0 || !straggler.LineRate.Slow(lv.Typical*float64(t.railsPerPort()), line) {
 		return
 	}
 	r.Fabric = append(r.Fabric, record.Finding{ID: findingid.LineRate, Verdict: record.Warn, Subject: "the typical pair",
 		Got: fmt.Sprintf("%s %s, %.2g %% of the line rate of %s",
-			formatGBps(lv.Typical), lv.Label(), 100*lv.Typical/t.LineGBps, formatGBps(t.LineGBps)),
+			formatGBps(lv.Typical), lv.Label(), 100*lv.Typical/line, formatGBps(line)),
 		Want: fmt.Sprintf("at least %.0f %%", 100*straggler.LineRate.Limit(1)),
 		Remedy: "check what all nodes share: the transport, rate limits, PCIe slots and the message size; " +
 			"if this rate is expected, state it with --min"})

@@ -58,7 +58,8 @@ type Table struct {
 	Unmeasured []string  // nodes that the input names without a measurement
 	Unsteady   []string  // nodes that are both fast and slow in repeated tests, of which the latest is not known
 	Incomplete []string  // nodes with values that are unreadable, or slow but not used
-	LineGBps   float64   // line rate of a port; 0 if unknown
+	LineGBps   float64   // speed of a port; 0 if unknown
+	fullGBps   float64   // its line rate, which is less in a narrow slot
 	Bandwidth  []Sample
 	Long       []Sample // bandwidths of the long rounds, which only the rule for unsteady ports uses
 	Latency    []Sample // of small messages; supporting evidence that never flags a part by itself

@@ -192,7 +192,7 @@ func (p *Profile) withoutLimit(r *record.Result) record.Finding {
 		Subject: strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), ", "),
 		Remedy:  "measure under the conditions of a limit; busbw profile show lists them"}
 	m := record.MergeLaunches([]record.Result{*r})
-	if share, ok := m.Share(); ok && m.Limit.IsLineRate() {
+	if share, ok := m.Utilization(); ok && m.Ceiling().Line.GBps > 0 {
 		f.Got += "; it reaches " + textfmt.Percent(share) + " of the line rate"
 	}
 	if r.Error != "" || r.HasWrongData() {

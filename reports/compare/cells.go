@@ -18,6 +18,9 @@ const wireSlack = 1.01
 func ratedLimit(r *record.Result, o CompareOptions) (gbps float64, name string) {
 	if r.Limit != nil && !r.Limit.Measured() {
 		more, _ := r.AllowanceOverLimit()
+		if r.Limit.IsLineRate() && record.IsLowerRate(r.LineRate().GBps, r.Limit.GBps) {
+			return r.Limit.GBps * more, "bound of an " + record.IdealBoundLabel
+		}
 		return r.Limit.GBps * more, r.Limit.Name
 	}
 	more, _ := r.AllowanceOverWire()

@@ -39,7 +39,7 @@ func fromLinkTests(measurements []record.Measurement) Conclusion {
 		}
 		parts = append(parts, text)
 		if kind == naming.Bandwidth {
-			if l := slowest.Limit; l != nil && l.GBps > 0 {
+			if l := slowest.Ceiling(); l.GBps > 0 {
 				share := float64(tests[0].Bytes) / median / 1e9 / l.GBps
 				c.Limit = fmt.Sprintf("%s: %s reached", l, textfmt.Percent(share))
 			}

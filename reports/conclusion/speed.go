@@ -177,16 +177,16 @@ func (h scopeResults) title() string {
 		}
 	}
 	text := testName(last) + ": " + strings.Join(parts, "; ")
-	if share, ok := last.Share(); ok && last.RequestedBytes() >= latencyBoundBytes {
-		text += ", " + textfmt.Percent(share) + " of the " + rateName(last.Limit)
+	if share, ok := last.Utilization(); ok && last.RequestedBytes() >= latencyBoundBytes {
+		text += ", " + textfmt.Percent(share) + " of the " + rateName(last)
 	}
 	return text
 }
 
 // rateName names a hardware limit in a headline. There, "the limit" would be taken for a threshold that was missed.
-func rateName(l *record.Limit) string {
-	if l.Measured() {
-		return l.Label()
+func rateName(m *record.Measurement) string {
+	if c := m.Ceiling(); c.Line.GBps == 0 && m.Limit.Measured() {
+		return c.Label()
 	}
 	return "line rate"
 }
@@ -302,10 +302,10 @@ func (h scopeResults) ratios() []string {
 	return ratios
 }
 
-// limitText compares the first measurement that has a reliable limit with that limit.
+// limitText compares the first measurement that has a reliable limit with its narrowest link.
 func (h headline) limitText(nameOp bool) string {
 	for _, m := range h.fastest {
-		share, ok := m.Share()
+		share, ok := m.Utilization()
 		if !ok || m.RequestedBytes() < latencyBoundBytes {
 			continue
 		}
@@ -316,9 +316,9 @@ func (h headline) limitText(nameOp bool) string {
 		if nameOp || subject == "" {
 			subject = joinWords(textfmt.SanitizeCell(m.Op), subject)
 		}
-		text := fmt.Sprintf("%s: %s reaches %s", m.LimitText(), subject, textfmt.Percent(share))
-		if allowed, why := m.AllowanceOverLimit(); share > 1 && share <= allowed {
-			text += "; over 100 % is possible: " + why
+		text := fmt.Sprintf("%s: %s reaches %s", m.CeilingText(), subject, m.Ceiling().ShareText(share))
+		if why := m.WhyAboveRing(); why != "" {
+			text += "; " + why
 		}
 		return text
 	}
@@ -328,7 +328,7 @@ func (h headline) limitText(nameOp bool) string {
 // belowLineRate returns a measurement of large messages between nodes that stays well below the rated limit, or nil.
 func (h headline) belowLineRate() *record.Measurement {
 	for _, m := range h.fastest {
-		share, ok := m.Share()
+		share, ok := m.Utilization()
 		isRated := ok && m.Scope == record.CrossScope && !m.Limit.Measured() && !m.IsImported() // a log's rate is only stated
 		if isRated && m.RequestedBytes() >= bandwidthBoundBytes && share < healthyPortShare {
 			return m

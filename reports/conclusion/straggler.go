@@ -62,7 +62,7 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 func networkCaveat(results []record.Result, slow *record.Measurement) string {
 	var parts []string
 	if slow != nil {
-		share, _ := slow.Share()
+		share, _ := slow.Utilization()
 		parts = append(parts, fmt.Sprintf("reaches only %s of its line rate at %s", textfmt.Percent(share), slow.SizeText()))
 	}
 	last := &results[len(results)-1]

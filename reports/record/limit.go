@@ -20,6 +20,21 @@ const maxLimitCorrection = 2
 // can exceed it. All other limits are rated values.
 func (l *Limit) Measured() bool { return l.Name == MemoryLimit || l.Name == LoopbackLimit }
 
+// validate checks the rates of a limit, which may be nil.
+func (l *Limit) validate() error {
+	inRange := func(gbps float64) bool { return gbps >= MinNumber && gbps <= MaxNumber }
+	switch {
+	case l == nil:
+	case !inRange(l.GBps):
+		return fmt.Errorf("limit of %g GB/s: expected %g to %g", l.GBps, MinNumber, MaxNumber)
+	case l.Rate != 0 && !inRange(l.Rate):
+		return fmt.Errorf("limit's rate is %g GB/s: expected %g to %g", l.Rate, MinNumber, MaxNumber)
+	case l.Line.GBps != 0 && !inRange(l.Line.GBps):
+		return fmt.Errorf("line rate of %g GB/s: expected %g to %g", l.Line.GBps, MinNumber, MaxNumber)
+	}
+	return nil
+}
+
 // higherLimit merges the limits of two launches. Of two measured limits it returns the higher, because interference
 // only lowers them.
 func higherLimit(a, b *Limit) *Limit {
@@ -95,24 +110,17 @@ func (l *Limit) String() string {
 // Label returns the name of the limit. A group on several nodes can exceed the rate of the link between a node's
 // GPUs by each rank's share of the network, and the label then includes the network.
 func (l *Limit) Label() string {
-	if l.IsPeerLink() && l.Rate > 0 && l.GBps > 1.001*l.Rate {
+	if l.includesNetwork() {
 		return l.Name + " + network"
 	}
 	return textfmt.SanitizeCell(l.Name)
 }
 
+func (l *Limit) includesNetwork() bool { return l.IsPeerLink() && l.Rate > 0 && l.GBps > 1.001*l.Rate }
+
 // IsPeerLink reports whether the limit is the link between the GPUs of a node.
 func (l *Limit) IsPeerLink() bool {
 	return l.Name == NVLinkLimit || l.Name == XGMILimit || l.Name == PCIeLimit
-}
-
-// LimitText returns the name and value of the limit. It adds "per rank" if groups share the hardware, or if each
-// GPU has a link of its own.
-func (m *Measurement) LimitText() string {
-	if m.HasStandardScope() && (m.Groups > 1 || m.Limit.IsPeerLink()) {
-		return m.Limit.String() + " per rank"
-	}
-	return m.Limit.String()
 }
 
 // IsLineRate reports whether the limit is the line rate of a NIC or port.
@@ -128,7 +136,7 @@ func (m *Measurement) ReliableLimit() *Limit {
 	return m.Limit
 }
 
-// Share returns Busbw divided by the limit. ok is false if there is no reliable limit.
+// Share returns Busbw divided by the limit. ok is false if there is no reliable limit. Reports show Utilization.
 func (m *Measurement) Share() (share float64, ok bool) {
 	bus, ok := m.Busbw()
 	l := m.ReliableLimit()

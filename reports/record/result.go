@@ -190,6 +190,8 @@ type Limit struct {
 	// is 0 in files of older releases.
 	Rate float64 `json:"rate_gb_per_s,omitempty"`
 	Each string  `json:"each,omitempty"` // Rate is per "node" or "rank"; absent: per machine
+	// Line is the part of a node's line rate that one group has, unless the other fields show it; see Result.LineRate.
+	Line LineRate `json:"line_rate,omitzero"`
 }
 
 // Verbs describes the queue pairs that carried the data between nodes.
@@ -300,10 +302,8 @@ func (r *Result) Check() error {
 		return fmt.Errorf("%d bytes, %d asked for, count %d: expected no negative number", r.Bytes, r.Asked, r.Count)
 	case r.Wrong != nil && *r.Wrong < 0:
 		return fmt.Errorf("wrong is %d: expected at least 0", *r.Wrong)
-	case r.Limit != nil && !(r.Limit.GBps >= MinNumber && r.Limit.GBps <= MaxNumber):
-		return fmt.Errorf("limit of %g GB/s: expected %g to %g", r.Limit.GBps, MinNumber, MaxNumber)
-	case r.Limit != nil && r.Limit.Rate != 0 && !(r.Limit.Rate >= MinNumber && r.Limit.Rate <= MaxNumber):
-		return fmt.Errorf("limit's rate is %g GB/s: expected %g to %g", r.Limit.Rate, MinNumber, MaxNumber)
+	case r.Limit.validate() != nil:
+		return r.Limit.validate()
 	case r.Staged != nil && !(*r.Staged >= 0 && *r.Staged <= 1):
 		return fmt.Errorf("staged share is %g: expected 0 to 1", *r.Staged)
 	case r.Skew != nil && !isValidTime(*r.Skew):

@@ -24,10 +24,10 @@ func formatCells(m *record.Measurement, color bool) cells {
 		scope: textfmt.SanitizeCell(m.Scope), algorithm: textfmt.SanitizeCell(m.Algorithm), time: textfmt.None,
 		interval: textfmt.None, tail: textfmt.None, min: textfmt.None, max: textfmt.None, outliers: textfmt.None,
 		algbw: textfmt.OptionalRate(m.Algbw()), busbw: textfmt.OptionalRate(m.Busbw()), limit: textfmt.None,
-		share: textfmt.OptionalPercent(m.Share()), predicted: textfmt.None, wrong: textfmt.None,
+		share: textfmt.OptionalPercent(m.Utilization()), predicted: textfmt.None, wrong: textfmt.None,
 	}
 	if m.Limit != nil {
-		c.limit = textfmt.Rate(m.Limit.GBps)
+		c.limit = textfmt.Rate(m.Ceiling().GBps)
 	}
 	if m.Predicted != nil {
 		c.predicted = textfmt.Time(*m.Predicted)

@@ -74,8 +74,8 @@ func (s *resultTable) chart(samples map[string][]float64) chart {
 			if p, ok := newCurvePoint(m, s.algorithm(m)); ok {
 				c.Series[i].Points = append(c.Series[i].Points, p)
 			}
-			if l := m.ReliableLimit(); l != nil {
-				c.Series[i].Limits = append(c.Series[i].Limits, [2]float64{float64(m.RequestedBytes()), l.GBps})
+			if m.ReliableLimit() != nil {
+				c.Series[i].Limits = append(c.Series[i].Limits, [2]float64{float64(m.RequestedBytes()), m.Ceiling().GBps})
 			}
 			if m.Timed && !m.IsPrediction() && !m.IsSummary() { // a single number has no distribution
 				b := newBoxPlot(samples[m.Key()])

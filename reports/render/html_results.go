@@ -262,7 +262,7 @@ func (s *resultTable) bars() *pageBars {
 		for _, m := range best {
 			bus, _ := m.Busbw()
 			full = max(full, bus)
-			if l := m.ReliableLimit(); l != nil {
+			if l := m.Ceiling(); m.ReliableLimit() != nil {
 				full = max(full, l.GBps)
 			}
 		}
@@ -272,12 +272,12 @@ func (s *resultTable) bars() *pageBars {
 				Label: textfmt.SanitizeCell(m.Scope), Meaning: scopeText(m.Scope),
 				Transport: s.transport([]*record.Measurement{m}), Scope: textfmt.Words(m.Scope, labels[i]),
 				Algorithm: chosenAlgorithm(&m.Result), Busbw: textfmt.PreciseRate(bus),
-				Share: textfmt.OptionalPercent(m.Share()), Width: percent(bus, full),
+				Share: textfmt.OptionalPercent(m.Utilization()), Width: percent(bus, full),
 			}
 			if labels[i] != "" {
 				b.Label += ", " + labels[i]
 			}
-			if l := m.ReliableLimit(); l != nil {
+			if l := m.Ceiling(); m.ReliableLimit() != nil {
 				b.Limit, b.LimitName, b.Mark = textfmt.PreciseRate(l.GBps), l.Label(), percent(l.GBps, full)
 			}
 			out.Bars = append(out.Bars, b)

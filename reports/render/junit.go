@@ -122,7 +122,8 @@ func junitCaseOf(m *record.Measurement) junitCase {
 	if m.Timed {
 		c.Seconds = fmtutil.CSVFloat(&m.Stats.Median)
 	}
-	share, limited := m.Share()
+	share, limited := m.Utilization()
+	ceiling := m.Ceiling()
 	switch {
 	case m.HasWrongData():
 		c.Failure = &junitMsg{Type: "wrong data", Message: m.WrongElementsText()}
@@ -130,7 +131,7 @@ func junitCaseOf(m *record.Measurement) junitCase {
 		c.Error = &junitMsg{Type: "not measured", Message: textfmt.SanitizeText(m.Faults[0].Error())}
 	case m.ExceedsRatedLimit() && m.Limit.IsLineRate():
 		c.Failure = &junitMsg{Type: "above the limit", Message: fmt.Sprintf("busbw is %s of %s (%s GB/s): the result is impossible",
-			textfmt.Percent(share), textfmt.SanitizeCell(m.Limit.Name), textfmt.Rate(m.Limit.GBps))}
+			textfmt.Percent(share), ceiling.Label(), textfmt.Rate(ceiling.GBps))}
 	case len(m.Faults) > 0:
 		c.Error = &junitMsg{Type: "launch failed", Message: textfmt.SanitizeText(m.Faults[0].Error())}
 	}
@@ -138,8 +139,7 @@ func junitCaseOf(m *record.Measurement) junitCase {
 	if bus, ok := m.Busbw(); ok {
 		line := "busbw " + textfmt.PreciseRate(bus) + " GB/s"
 		if limited {
-			line += fmt.Sprintf(", %s of %s (%s GB/s)", textfmt.Percent(share), textfmt.SanitizeCell(m.Limit.Name),
-				textfmt.Rate(m.Limit.GBps))
+			line += fmt.Sprintf(", %s of %s (%s GB/s)", textfmt.Percent(share), ceiling.Label(), textfmt.Rate(ceiling.GBps))
 		}
 		out = append(out, line)
 	}

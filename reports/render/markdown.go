@@ -117,12 +117,29 @@ func writeMarkdownRun(b *bytes.Buffer, run []record.Result) {
 
 func (s *resultTable) writeMarkdown(b *bytes.Buffer) {
 	intra := s.intraCounterparts()
-	b.WriteString("| size | scope | algorithm | time | " + s.intervalHeading() + " | algbw, GB/s | busbw, GB/s | limit, GB/s | " +
-		"share | intra/cross | wrong | remarks |\n" +
-		"|---:|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---|\n")
+	heads := "| size | scope | algorithm | time | " + s.intervalHeading() + " | algbw, GB/s | busbw, GB/s | limit, GB/s | " +
+		"share | intra/cross | wrong | remarks |"
+	align := "|---:|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---|"
+	// An import of this table needs the bound to tell an impossible result.
+	hasBound := slices.ContainsFunc(s.measurements, func(m *record.Measurement) bool { return boundCell(m) != formatCells(m, false).limit })
+	if hasBound {
+		heads, align = heads+" ideal bound, GB/s |", align+"---:|"
+	}
+	b.WriteString(heads + "\n" + align + "\n")
 	for _, m := range s.measurements {
 		c := formatCells(m, false)
-		fmtutil.WriteMarkdownRow(b, []string{m.SizeText(), c.scope, s.algorithm(m), c.time, c.interval, c.algbw, c.busbw,
-			c.limit, c.share, intraCrossCell(m, intra), c.wrong, strings.Join(remarkTexts(m), "; ")})
+		row := []string{m.SizeText(), c.scope, s.algorithm(m), c.time, c.interval, c.algbw, c.busbw,
+			c.limit, c.share, intraCrossCell(m, intra), c.wrong, strings.Join(remarkTexts(m), "; ")}
+		if hasBound {
+			row = append(row, boundCell(m))
+		}
+		fmtutil.WriteMarkdownRow(b, row)
 	}
+}
+
+func boundCell(m *record.Measurement) string {
+	if m.Limit == nil {
+		return textfmt.None
+	}
+	return textfmt.Rate(m.Limit.GBps)
 }

@@ -60,7 +60,7 @@ func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal)
 			c := formatCells(m, false)
 			limit, mark := textfmt.None, ""
 			if m.Limit != nil {
-				limit = textfmt.SanitizeCell(m.Limit.Name)
+				limit = m.Ceiling().Label()
 			}
 			if m.IsNoisy() {
 				mark = "?"

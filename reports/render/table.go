@@ -61,6 +61,16 @@ func writeTable(b *bytes.Buffer, results []record.Result, term terminal.Terminal
 	return nil
 }
 
+// ceilingLegend continues the legend of SHARE if a line rate allows some algorithms a higher busbw than others.
+func ceilingLegend(measurements []record.Measurement) string {
+	for i := range measurements {
+		if _, differs := measurements[i].IdealBound(); differs || measurements[i].Ceiling().Algorithm != "" {
+			return ", or how full the ports are with the algorithm that ran (if unknown, a ring)"
+		}
+	}
+	return ""
+}
+
 // tableLegend explains the columns, once below all tables.
 func tableLegend(measurements []record.Measurement, hasRatio bool, intervals []string) string {
 	some := func(has func(m *record.Measurement) bool) bool {
@@ -72,7 +82,7 @@ func tableLegend(measurements []record.Measurement, hasRatio bool, intervals []s
 	}
 	text += " BUSBW: GB/s."
 	if some(func(m *record.Measurement) bool { return m.Limit != nil }) {
-		text += " SHARE: busbw / limit"
+		text += " SHARE: busbw / limit" + ceilingLegend(measurements)
 		if some(func(m *record.Measurement) bool { return m.Limit != nil && m.ReliableLimit() == nil }) {
 			text += " (" + textfmt.None + " where busbw is far above a measured limit, as for sizes that stay in caches)"
 		}

@@ -125,7 +125,7 @@ func memorySize(r *record.Result) int {
 		n += int(unsafe.Sizeof(x)) + len(x.Node) + len(x.Name) + len(x.Unit)
 	}
 	if r.Limit != nil {
-		n += len(r.Limit.Name) + len(r.Limit.How)
+		n += len(r.Limit.Name) + len(r.Limit.How) + len(r.Limit.Line.NarrowedBy)
 	}
 	if r.Verbs != nil {
 		n += stringsSize(r.Verbs.Rails) + stringsSize(r.Verbs.Attributes)

@@ -221,6 +221,7 @@ func (r *runner) reportCountersWithChildren() (any, error) {
 	all.Effective = replies[0].Effective // it names the library
 	maps.Copy(all.Effective, r.nccl.log.effectiveSettings())
 	all.Sockets = r.nccl.log.socketInterfaces(r.root, all.Effective)
+	all.Sockets.Narrowed = r.narrowedRate(all.Sockets.Names)
 	for _, one := range replies {
 		for _, more := range one.Moved {
 			i := slices.IndexFunc(all.Moved, func(c launch.CounterChange) bool { return c.Name == record.CounterTCPRetransmits })

@@ -122,6 +122,7 @@ func (r *runner) reportCounters() (reply launch.PortsReply, err error) {
 	if r.onNCCL.Load() && r.children.Load() == nil {
 		reply.Effective = r.ncclEffective()
 		reply.Sockets = r.nccl.log.socketInterfaces(r.root, reply.Effective)
+		reply.Sockets.Narrowed = r.narrowedRate(reply.Sockets.Names)
 	}
 	if r.mesh == nil {
 		return reply, nil

@@ -54,6 +54,7 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 		return nil, err
 	}
 	if reply.LineGBps != nil {
+		reply.Narrowed = r.narrowedRate(reply.Iface)
 		ifs, _ := cluster.Interfaces() // only for a note
 		reply.Faster = fasterInterfaces(r.root, ifs, strings.Split(reply.Iface, ","), *reply.LineGBps)
 	}

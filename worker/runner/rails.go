@@ -119,6 +119,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 	reply.DefaultQPs = s.QPs == 1 && !slices.Contains(r.spec.Given, "NCCL_IB_QPS_PER_CONNECTION")
 	reply.Aside = assigned.aside
 	reply.Idle = assigned.idle
+	reply.HasNearest = reply.Ports != nil && len(names) == 0 && (len(assigned.idle) == 0 || !assigned.sharesNear)
 	reply.Available = assigned.available
 	reply.Inactive = sorted.Inactive()
 	reply.Notes = append(s.Warnings(), ncclenv.Ignored(r.spec.Settings, reply.Rails[0].Layer == naming.InfiniBand)...)
@@ -204,6 +205,8 @@ type portAssignment struct {
 	idle      []string          // data ports that no rank uses
 	aside     []string          // describes the ports that are not for data
 	data      []launch.DataPort // nil if the user names the ports
+
+	sharesNear bool // a rank has only some of the ports that are nearest to its GPU
 }
 
 // assignPorts assigns ports to the ranks.
@@ -236,6 +239,7 @@ func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []s
 		for i := range at {
 			if len(r.gpus.own) > 0 && rdma.SharesNearPorts(data, at[i], assigned.bundles[i]) {
 				assigned.aside = append(aside, "where ports are equally near to a GPU, its rank uses a share; NCCL may use the others")
+				assigned.sharesNear = true
 				break
 			}
 		}
@@ -265,7 +269,7 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail) {
 	}
 	rails, _ := rdma.Rails(hcas, s)
 	for _, rail := range rails {
-		port := launch.Rail{Name: rail.String(), Layer: rail.Port.LinkLayer}
+		port := launch.Rail{Name: rail.String(), Layer: rail.Port.LinkLayer, Wiring: r.wiring().OfPort(rail.String())}
 		if gb := rail.Port.LineGbps() / 8; gb > 0 {
 			port.LineGBps = &gb
 		}
@@ -308,6 +312,7 @@ func (r *runner) describeBundle(devices []*rdma.Device) launch.Rail {
 // describePort describes a port for the coordinator.
 func (r *runner) describePort(d *rdma.Device) launch.Rail {
 	out := launch.Rail{Name: d.Rail.String(), Address: "GID " + d.GID.String(), Layer: d.Rail.Port.LinkLayer, MTU: d.MTU}
+	out.Wiring = r.wiring().OfPort(out.Name)
 	if out.Layer == naming.InfiniBand {
 		out.Address = fmt.Sprintf("LID %d", d.Rail.Port.LID)
 	} else {

@@ -64,7 +64,9 @@ type runner struct {
 	root         fs.FS            // the machine's root directory
 	gpus         gpuState
 	nodeGPUs     *gpuInventory // nil until readGPUs
-	burn         *gpuBurn      // nil until a soak starts it
+	nodeWiring   *topo.Wiring  // see wiring
+	readWiring   sync.Once
+	burn         *gpuBurn // nil until a soak starts it
 	nccl         ncclEngine
 	children     atomic.Pointer[children] // nil if the ranks are threads
 	isChild      bool                     // this process holds one rank for its node's runner

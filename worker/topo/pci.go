@@ -53,22 +53,27 @@ func Addresses(root fs.FS) ([]string, error) {
 
 // ReadDevice reads a PCI function. If it does not exist, only Address is set.
 func ReadDevice(root fs.FS, address string) Device {
-	d := Device{Address: address}
 	if !addressPattern.MatchString(address) {
-		return d
+		return Device{Address: address}
 	}
-	dir := path.Join(pciDevices, address)
-	if to, err := fs.ReadLink(root, dir); err == nil {
-		d.Path = treePath(to)
-	}
-	d.Vendor, d.ID = uint16(readHex(root, dir, "vendor")), uint16(readHex(root, dir, "device"))
-	d.Class = uint32(readHex(root, dir, "class"))
+	d, dir := readIdentity(root, address), path.Join(pciDevices, address)
 	if n, err := strconv.Atoi(rdma.ReadAttr(root, dir, "numa_node")); err == nil && n >= 0 {
 		d.NUMA = &n
 	}
 	d.CPUs = rdma.ReadAttr(root, dir, "local_cpulist")
 	d.Now = readLink(root, dir, "current")
 	d.Max = readLink(root, dir, "max")
+	return d
+}
+
+// readIdentity reads what a PCI function is, and its place in the tree. That does not access the device.
+func readIdentity(root fs.FS, address string) Device {
+	d, dir := Device{Address: address}, path.Join(pciDevices, address)
+	if to, err := fs.ReadLink(root, dir); err == nil {
+		d.Path = treePath(to)
+	}
+	d.Vendor, d.ID = uint16(readHex(root, dir, "vendor")), uint16(readHex(root, dir, "device"))
+	d.Class = uint32(readHex(root, dir, "class"))
 	return d
 }
 

@@ -143,8 +143,10 @@ func (t *busbwTable) row(o *token.Object) record.Result {
 	if n := o.Number("wrong"); n.OK && n.Value >= 0 && n.Value < 1<<62 {
 		r.Wrong = new(int64(n.Value))
 	}
-	if n := o.Number("limitgbs"); n.OK && n.Value > 0 {
-		r.Limit = &record.Limit{Name: "limit", GBps: n.Value, How: "from the table"}
+	for _, column := range []string{"limitgbs", "idealboundgbs"} { // the second is there if it differs
+		if n := o.Number(column); n.OK && n.Value > 0 {
+			r.Limit = &record.Limit{Name: "limit", GBps: n.Value, How: "from the table"}
+		}
 	}
 	return r
 }

@@ -1,0 +1,91 @@
+package topo
+
+import (
+	"io/fs"
+	"math"
+	"path"
+	"testing"
+	"testing/fstest"
+
+	"busbw/reports/record"
+)
+
+// wiredMachine is a sysfs with links of PCIe 3.
+type wiredMachine fstest.MapFS
+
+func (m wiredMachine) set(name, text string) { m[name] = &fstest.MapFile{Data: []byte(text + "\n")} }
+
+func (m wiredMachine) link(name, to string) {
+	m[name] = &fstest.MapFile{Data: []byte(to), Mode: fs.ModeSymlink}
+}
+
+// add adds a PCI function that has trained down to one lane, and returns its path below sys.
+func (m wiredMachine) add(parent, address, lanes string) string {
+	dir := path.Join(parent, address)
+	m.link(path.Join(pciDevices, address), "../../../"+dir)
+	for file, text := range map[string]string{"max_link_speed": "8.0 GT/s PCIe", "max_link_width": lanes,
+		"current_link_speed": "2.5 GT/s PCIe", "current_link_width": "1", "uevent": "PCI_SLOT_NAME=" + address} {
+		m.set(path.Join("sys", dir, file), text)
+	}
+	return dir
+}
+
+func (m wiredMachine) addNIC(parent, address, name, adapter string) {
+	function, dir := m.add(parent, address, "16"), "sys/class/infiniband/"+name
+	m.link(dir+"/device", "../../../"+function)
+	m.link("sys/class/net/"+name+"/device", "../../../"+function)
+	m.set(dir+"/sys_image_guid", adapter)
+	for file, text := range map[string]string{"state": "4: ACTIVE", "phys_state": "5: LinkUp", "link_layer": "InfiniBand", "lid": "0x5",
+		"rate": "100 Gb/sec (4X EDR)"} {
+		m.set(dir+"/ports/1/"+file, text)
+	}
+}
+
+func TestWiring(t *testing.T) {
+	const host, x8 = "devices/pci0000:00", 6.986 // GB/s
+	twoSlots := func(lanes, secondAdapter string) func(wiredMachine) {
+		return func(m wiredMachine) {
+			m.addNIC(m.add(host, "0000:00:01.0", lanes), "0000:01:00.0", "a", "1")
+			m.addNIC(m.add(host, "0000:00:02.0", lanes), "0000:02:00.0", "b", secondAdapter)
+		}
+	}
+	belowSwitch := func(neighbourClass string) func(wiredMachine) {
+		return func(m wiredMachine) {
+			up := m.add(m.add(host, "0000:00:01.0", "8"), "0000:01:00.0", "16")
+			down := m.add(up, "0000:02:00.0", "16")
+			m.addNIC(down, "0000:03:00.0", "a", "1")
+			m.addNIC(down, "0000:03:00.1", "b", "1")
+			neighbour := m.add(m.add(up, "0000:02:01.0", "4"), "0000:04:00.0", "4")
+			m.set("sys/"+neighbour+"/vendor", "0x10de")
+			m.set("sys/"+neighbour+"/class", neighbourClass)
+		}
+	}
+	guest := func(m wiredMachine) {
+		twoSlots("8", "2")(m)
+		m.set("proc/cpuinfo", "flags\t: fpu hypervisor")
+	}
+	for name, c := range map[string]struct {
+		build func(wiredMachine)
+		gbps  float64
+		by    string
+	}{
+		"trained down, in two subnets": {twoSlots("16", "2"), 25, ""},
+		"narrow slots":                 {twoSlots("8", "2"), 2 * x8, record.NarrowedBySlot},
+		"a virtual machine":            {guest, 25, ""},
+		"Socket Direct":                {twoSlots("8", "1"), 12.5, record.NarrowedByCable},
+		"one card beside a narrow GPU": {belowSwitch("0x030200"), 2 * x8, record.NarrowedBySlot},
+		"one card below a chipset":     {belowSwitch("0x010802"), x8, record.NarrowedBySlot},
+	} {
+		m := wiredMachine{}
+		c.build(m)
+		w := ReadWiring(fstest.MapFS(m))
+		a := record.WiredPort{Name: "a:1", GBps: 12.5, Wiring: w.OfPort("a:1")}
+		b := record.WiredPort{Name: "b:1", GBps: 12.5, Wiring: w.OfPort("b:1")}
+		if got := record.LineRateOf([]record.WiredPort{a, b, a}); math.Abs(got.GBps-c.gbps) > 0.01 || got.NarrowedBy != c.by {
+			t.Errorf("%s: %+v, expected %g GB/s by %q", name, got, c.gbps, c.by)
+		}
+		if got := w.OfInterface("a"); got != a.Wiring {
+			t.Errorf("%s: the interface has %+v, and its port %+v", name, got, a.Wiring)
+		}
+	}
+}
