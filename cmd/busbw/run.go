@@ -41,7 +41,8 @@ func (f *runFlags) newCommand() *cobra.Command {
 		Use:   "run",
 		Short: "Measure collectives and compare them with the hardware limits",
 		Long:  runDescription(),
-		Example: `  busbw run -g 8 --engine nccl -e 8G                     # this node's 8 GPUs, as nccl-tests does
+		Example: `  busbw run --profile hgx-h100-ndr                       # is this node normal?
+  busbw run -g 8 --engine nccl -e 8G                     # this node's 8 GPUs, as nccl-tests does
   busbw run                                              # a trial: up to 4 ranks on this machine
   salloc -N 2 --exclusive --mem=0 --gpus-per-node=8 \
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
@@ -82,6 +83,7 @@ func runDescription() string {
 	return `Measure collectives on the nodes of --ssh or --join, or else on a small cluster on this machine.
 The flags of nccl-tests work, except for a few values (docs/reference/nccl-tests.md).
 Sizes take K, M, G, T (or KiB …), powers of 1024.
+If no limit of --profile would apply, its limits choose what the flags leave open.
 
 Operations and their algorithms (auto picks one by size; a = b: a is an alias of b).
 Operation names ignore case, "_" and "-": AllReduce, all-reduce.
@@ -137,6 +139,10 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 		list := listGPUs(cmd.Context())
 		f.machineGPUs = len(list.Devices)
 		f.fitTrialToGPUs(cmd.Flags(), list)
+	}
+	f.Freedom = f.freedom(cmd.Flags())
+	if err := f.chooseForMachine(cmd.Context()); err != nil {
+		return f.show(out, errs, measure.Outcome{}, err)
 	}
 	var got measure.Outcome
 	var end error

@@ -47,19 +47,16 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	}
 	verdict.AddPacketLoss(&c, got.Incidents)
 	verdict.MarkEnd(&c, end)
-	sweep := f.command("sweep")
-	if f.nodes > 0 {
-		sweep += fmt.Sprint(" --nodes ", f.nodes)
-	}
-	if f.ranks > 0 {
-		sweep += fmt.Sprint(" --ranks ", f.ranks)
-	}
-	c.SweepWith(f.cluster.withLauncher(sweep))
+	c.SweepWith(f.cluster.withLauncher(f.onSameRanks("sweep")))
+	hasNoOtherStep := c.Next == "" || f.machineGPUs > 1 // the next step of a trial is always the whole machine
 	if note, command := f.wholeNode(got.Results); note != "" {
 		c.Note = strings.TrimSuffix(note+"; "+c.Note, "; ")
 		if c.OK() {
 			c.Next = command + f.profile.words()
 		}
+	}
+	if got.Profile != "" && c.OK() && hasNoOtherStep {
+		c.Next = f.runWithProfile(got.Profile)
 	}
 	c.Next = f.next(c.Next, got, end)
 	if err := f.print(out, errs, got, &c, limits, changes); err != nil {
@@ -72,6 +69,30 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 		end = failed(got.Results)
 	}
 	return measuredExitError(&c, end)
+}
+
+// onSameNodes returns a command for the nodes of this run.
+func (f *runFlags) onSameNodes(verb string) string {
+	if f.nodes > 0 {
+		return fmt.Sprint(f.command(verb), " --nodes ", f.nodes)
+	}
+	return f.command(verb)
+}
+
+// onSameRanks is onSameNodes with the run's --ranks.
+func (f *runFlags) onSameRanks(verb string) string {
+	if f.ranks > 0 {
+		return fmt.Sprint(f.onSameNodes(verb), " --ranks ", f.ranks)
+	}
+	return f.onSameNodes(verb)
+}
+
+// runWithProfile returns the command that judges all GPUs of the run's nodes by a built-in profile.
+func (f *runFlags) runWithProfile(name string) string {
+	if f.cluster.isLocal() {
+		return "busbw run --profile " + name
+	}
+	return f.onSameNodes("run") + " --profile " + name
 }
 
 // wholeNode explains a trial on a machine with several GPUs, and returns the command that measures it as one node on NCCL.

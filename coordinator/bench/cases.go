@@ -90,7 +90,7 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 			notes = append(notes, why+"; a single rank has no bandwidth")
 		}
 		notes = append(notes, g.notes()...)
-		for _, op := range r.Ops {
+		for _, op := range r.opsOf(scope) {
 			first := r.firstCase(g, op, nodes)
 			if ranks := first.minRanks(); op.Rooted() && r.Root >= ranks {
 				return nil, nil, fmt.Errorf("root %d: a group of scope %s has ranks 0 to %d", r.Root, scope, ranks-1)
@@ -186,6 +186,16 @@ func (r *Request) eachArgument(c Case) (cases []Case) {
 		}
 	}
 	return cases
+}
+
+// Preview returns the results of the request's cases before they are measured. It has none if the nodes cannot run the request.
+func (r *Request) Preview(nodes []launch.Node, inGPU bool) (results []record.Result) {
+	cases, _, _ := r.Cases(nodes)
+	b := Bench{Nodes: nodes, req: r, gpu: inGPU}
+	for _, c := range cases {
+		results = append(results, b.NewResult(c))
+	}
+	return results
 }
 
 // casesOf returns like with each requested algorithm, size and placement, but without its pieces.

@@ -21,6 +21,7 @@ type Request struct {
 	Ops                []collectives.Op
 	Algorithms         []string // names, or "auto"
 	Scopes             []string
+	Only               []Test  // if set, the other combinations of Ops and Scopes are left out
 	SkipLimits         bool    // skip measuring the hardware limits, which saturates memory for a moment
 	SkipDuplicateScope bool    // skip scope global if it has the same ranks as cross
 	Sizes              []int64 // bytes, ascending
@@ -68,6 +69,18 @@ type Request struct {
 	Notes              []string // environment settings that do not apply
 	// Trace, if not nil, receives the timeline of one extra run of each case.
 	Trace func(record.Timeline) error
+}
+
+// A Test is an operation in a scope.
+type Test struct {
+	Op    collectives.Op
+	Scope string
+}
+
+// opsOf returns the operations to measure in a scope.
+func (r *Request) opsOf(scope string) []collectives.Op {
+	isLeftOut := func(op collectives.Op) bool { return r.Only != nil && !slices.Contains(r.Only, Test{op, scope}) }
+	return slices.DeleteFunc(slices.Clone(r.Ops), isLeftOut)
 }
 
 // env returns the parsed Settings.

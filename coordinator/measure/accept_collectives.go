@@ -90,15 +90,7 @@ func standardTest(op collectives.Op, k int) profile.Collective {
 // limitTests returns what the profile's limits need to have measured on a path.
 func (a *acceptRun) limitTests(members []cluster.Member, p dataPath) []profile.Collective {
 	all := a.opts.Profile.Collectives(len(members), a.newNodeOrder(hostNames(members)).domainSizes())
-	return slices.DeleteFunc(all, func(c profile.Collective) bool {
-		switch {
-		case c.Engine == record.NCCLEngine:
-			return p != onNCCL
-		case !c.InGPU:
-			return p != nativeInHost
-		}
-		return p == nativeInHost || p == onNCCL && c.Engine != ""
-	})
+	return slices.DeleteFunc(all, func(c profile.Collective) bool { return !p.serves(c) })
 }
 
 // notFailed returns the members that have not failed so far, or only in the way that most nodes have.

@@ -36,6 +36,17 @@ func (p dataPath) String() string {
 
 func (p dataPath) usesNCCL() bool { return p == onNCCL || p == overNetwork }
 
+// serves reports whether a test of a profile is measured on the path.
+func (p dataPath) serves(c profile.Collective) bool {
+	switch {
+	case c.Engine == record.NCCLEngine:
+		return p == onNCCL
+	case !c.InGPU:
+		return p == nativeInHost
+	}
+	return p != nativeInHost && (p != onNCCL || c.Engine == "")
+}
+
 // request returns the request for a launch on a path.
 func (a *acceptRun) request(p dataPath) (req *bench.Request, err error) {
 	req = new(*a.req)
@@ -130,21 +141,27 @@ func mostFrequent[T cmp.Ordered](values []T) (best T) {
 // obstacle returns why a node cannot use a path, and the remedy. why is "" if it can.
 func (a *acceptRun) obstacle(m cluster.Member, p dataPath) (why, remedy string) {
 	can, surveyed := a.abilities[m.ID]
+	if !surveyed && p != nativeInHost {
+		return "its GPUs were not looked for", ""
+	}
+	return obstacleOf(can, p, a.opts.Memory, a.ncclVersion)
+}
+
+// obstacleOf is obstacle for a node's abilities. memory is the value of --memory, and ncclVersion that of the other nodes.
+func obstacleOf(can bench.Abilities, p dataPath, memory, ncclVersion string) (why, remedy string) {
 	switch {
 	case p == nativeInHost:
-	case !surveyed:
-		return "its GPUs were not looked for", ""
 	case can.NoGPUs != "":
 		return can.NoGPUs, cmp.Or(can.Remedy, "give the worker libcuda.so.1 and the GPUs")
 	case can.NoKernels != "" && !p.usesNCCL():
 		return can.NoKernels, bench.NoKernelsRemedy + " in every acceptance of this node"
-	case can.SharesGPUs && (p.usesNCCL() || a.opts.Memory != bench.MemoryGPU):
+	case can.SharesGPUs && (p.usesNCCL() || memory != bench.MemoryGPU):
 		return "it has more ranks than GPUs", "use one rank per GPU (--ranks)"
 	case !p.usesNCCL():
 	case can.NoNCCL != "":
 		return can.NoNCCL, "install NCCL, activate its Python environment, or add the directory of libnccl.so.2 to the worker's LD_LIBRARY_PATH"
-	case can.NCCL != a.ncclVersion:
-		return fmt.Sprintf("it has NCCL %s, and others have %s", can.NCCL, a.ncclVersion), "install the same NCCL on all nodes"
+	case can.NCCL != ncclVersion:
+		return fmt.Sprintf("it has NCCL %s, and others have %s", can.NCCL, ncclVersion), "install the same NCCL on all nodes"
 	}
 	return why, remedy
 }

@@ -26,6 +26,7 @@ type RunOptions struct {
 	Launches       int
 	MinGBps        float64             // stored with the results, for their conclusion
 	ForProfile     bool                // a profile will judge the results, so they record the network
+	Freedom        *Freedom            // with ForProfile: what the profile may choose; nil: nothing
 	NamesScopes    bool                // the user has named the scopes, so the results record those that are skipped
 	Repeat         time.Duration       // repeat for this long; 0: measure once
 	Output, Resume string              // results file to create, or to resume
@@ -38,6 +39,7 @@ type Outcome struct {
 	Incidents []record.Result // the records of the file that are not measurements
 	Stored    StoredFile
 	Drift     *drift.Report // set only with Repeat
+	Profile   string        // after a run without one: a profile that has limits for these GPUs, or ""
 }
 
 // Run measures every case of a request in each launch.
@@ -54,18 +56,19 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	if len(file.stored) > 0 {
 		id = file.stored[0].Run // a resumed run keeps its ID
 	}
-	s.printNotes(o.Request.Notes)
 	err = s.withCluster(ctx, id, func(l *launcher) error {
 		if err := l.reserve(ctx, l.members); err != nil {
 			return err
 		}
+		o, err := l.followProfile(ctx, o, file)
+		if err != nil {
+			return err
+		}
+		s.printNotes(o.Request.Notes)
 		l.adoptDefaults(ctx, o.Request)
 		w, err := o.planWorkload(ctx, l, file)
 		if err != nil {
 			return err
-		}
-		if o.ForProfile {
-			l.findHardware(ctx, file)
 		}
 		show := &progress{errs: s.Errs, live: o.Row, launches: o.Launches}
 		defer func() { show.bar.Clear() }()
@@ -79,6 +82,9 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 			var got []record.Result
 			got, err = l.measureLaunch(ctx, w, number, file, show)
 			out.Results = append(out.Results, got...)
+		}
+		if err == nil && !o.ForProfile {
+			out.Profile = l.fittingProfile(ctx, out.Results)
 		}
 		return cmp.Or(err, l.storeLosses(file))
 	})
@@ -165,8 +171,7 @@ func unfinished(stored []record.Result) []record.Result {
 // fitScopes leaves out the default scopes that nodes with unequal numbers of ranks do not have. It returns the scopes that the user
 // will miss, and why.
 func (o RunOptions) fitScopes(nodes []launch.Node) string {
-	unequal := slices.ContainsFunc(nodes, func(n launch.Node) bool { return n.Ranks != nodes[0].Ranks })
-	if unequal && !o.NamesScopes {
+	if hasUnequalRanks(nodes) && !o.NamesScopes {
 		o.Request.Scopes = []string{record.GlobalScope}
 		return "intra and cross, which need the same number of ranks on every node: " + launch.DescribeRanks(nodes)
 	}
@@ -174,6 +179,10 @@ func (o RunOptions) fitScopes(nodes []launch.Node) string {
 		return strings.Join(scopes, " and ") + ", in which these nodes have no two ranks"
 	}
 	return ""
+}
+
+func hasUnequalRanks(nodes []launch.Node) bool {
+	return slices.ContainsFunc(nodes, func(n launch.Node) bool { return n.Ranks != nodes[0].Ranks })
 }
 
 // fitDtypes leaves the 8-bit floats out of -d all on NCCL, in all requests, if a node's GPUs or one of the libraries

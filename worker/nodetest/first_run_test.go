@@ -1,6 +1,8 @@
 package nodetest
 
 import (
+	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -8,11 +10,29 @@ import (
 // The command is for the GPUs that CUDA lists, which in a pod are fewer than those on the bus.
 func TestAFirstRunLeadsToTheWholeNode(t *testing.T) {
 	t.Parallel()
-	for name, gpus := range map[string]string{"hgx-h100": "8", "pod-h100": "4"} {
+	for name, want := range map[string]struct{ gpus, flags string }{
+		"hgx-h100": {"8", "--profile hgx-h100-ndr"},
+		"pod-h100": {"4", "-g 4 --engine nccl -e 8G"}, // no profile has limits for half a board
+	} {
 		code, out, errs := run(t, New(platform(name), 1), "run", "--op", "all_reduce", "--sizes", "64K", "--time", "2ms")
 		if code != 0 || strings.Contains(out, "global corresponds") {
 			t.Errorf("%s: exit %d\n%s%s", name, code, out, errs)
 		}
-		expectAll(t, oneLine(out), "used 4 of the machine's "+gpus+" GPUs", "next busbw run -g "+gpus+" --engine nccl -e 8G")
+		expectAll(t, oneLine(out), "used 4 of the machine's "+want.gpus+" GPUs", "next busbw run "+want.flags)
+	}
+}
+
+// No GPU meets these limits, and the second does not fit in GPUs of 64 MiB.
+func TestAProfileChoosesTheLocalTest(t *testing.T) {
+	t.Parallel()
+	u := newUser(t, smallMachine("pod-h100", 1))
+	const limit = "- {test: all_gather, scope: intra, engine: nccl, ranks: 4, bytes: %s, at_least: 90000, unit: GB/s, source: test}\n"
+	profile := "name: own\nlimits:\n" + fmt.Sprintf(limit, "64K") + fmt.Sprintf(limit, "1G")
+	if err := os.WriteFile(u.dir+"/own.yaml", []byte(profile), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	u.enter("busbw run --profile ./own.yaml -n 1 -w 0 --output r.jsonl", 3)
+	if all := u.results("r.jsonl"); len(all) != 1 || all[0].Nodes != 1 || all[0].Bytes != 64<<10 {
+		t.Errorf("%d results, the first of %d B on %d nodes", len(all), all[0].Bytes, all[0].Nodes)
 	}
 }
