@@ -48,8 +48,7 @@ func (f *runFlags) newCommand() *cobra.Command {
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
   busbw run --ssh 'gpu-[01-16]' --scope intra,cross
-  busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h
-  busbw run --op broadcast -d bfloat16 -n 100 -w 20 --format nccl`,
+  busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h`,
 		Args: noArgs,
 		RunE: f.run,
 	}
@@ -83,13 +82,14 @@ func runDescription() string {
 	return `Measure collectives on the nodes of --ssh or --join, or else on a small cluster on this machine.
 The flags of nccl-tests work, except for a few values (docs/reference/nccl-tests.md).
 Sizes take K, M, G, T (or KiB …), powers of 1024.
-If no limit of --profile would apply, its limits choose what the flags leave open.
 
 Operations and their algorithms (auto picks one by size; a = b: a is an alias of b).
 Operation names ignore case, "_" and "-": AllReduce, all-reduce.
 ` + algorithmsHelp() + `
 Ranks of one node use shared memory. Nodes use RDMA if all have an active RDMA port, otherwise TCP;
 the run's header shows which, and why. On this machine, the nodes are processes on loopback.
+
+If no limit of --profile would apply, its limits choose what the flags leave open.
 
 NCCL variables such as NCCL_ALGO and NCCL_IB_HCA apply: see busbw help nccl-variables.
 

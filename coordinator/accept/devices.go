@@ -307,7 +307,7 @@ func WriteDevices(out io.Writer, results []record.Result, findings []record.Find
 				name[k] += " in GPU memory"
 			}
 			if k.LineGBps > 0 && r.Op == record.NICLoopback { // compute and storage NICs have a line each
-				name[k] += fmt.Sprintf(", line rate %s GB/s", textfmt.PreciseRate(k.LineGBps))
+				name[k] += fmt.Sprintf(", port of %s GB/s", textfmt.PreciseRate(k.LineGBps))
 			}
 			if k.SlotGbps > 0 {
 				name[k] += fmt.Sprintf(", PCIe slot of %s GB/s", textfmt.PreciseRate(float64(k.SlotGbps)*gbit))

@@ -48,6 +48,7 @@ type DeviceTest struct {
 
 	Devices  []record.Device `json:"devices,omitempty"`   // see record.Result; earlier releases send none
 	SlotGbps float64         `json:"slot_gbps,omitempty"` // see record.DeviceSlotGbps
+	Wiring   record.Wiring   `json:"wiring,omitzero"`     // of the port in a loopback
 }
 
 // GPUPair names the GPUs of a copy as DeviceTest.Device does.

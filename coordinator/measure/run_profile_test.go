@@ -50,7 +50,7 @@ func testsOfRun(ctx context.Context, t *testing.T, sim *simcluster.Cluster, o Ru
 
 func TestProfileChoosesTheTest(t *testing.T) {
 	const intra, global = "nccl cuda intra all_reduce 4x1024K", "nccl cuda global all_gather 12x1024K"
-	both, ofTwo := []string{intraOnNCCL, globalOnNCCL}, []string{intraOnNCCL + ", ranks: 2"}
+	both := []string{intraOnNCCL, globalOnNCCL}
 	for _, c := range []struct {
 		name   string
 		limits []string
@@ -59,15 +59,12 @@ func TestProfileChoosesTheTest(t *testing.T) {
 	}{
 		{"each limit", both, nil, intra + ", " + global},
 		{"a limit for fewer nodes", []string{intraOnNCCL, globalOnNCCL + ", max_nodes: 2"}, nil, intra},
-		{"a limit for fewer GPUs", ofTwo, nil, "nccl cuda intra all_reduce 2x1024K"},
 		{"a limit for more GPUs", []string{intraOnNCCL + ", ranks: 8"}, nil, unchosenTest},
-		{"a missing GPU", ofTwo, func(f *Freedom) { f.Profile.GPUs = &profile.GPUs{Count: 5} }, unchosenTest},
 		{"judged already", []string{intraOnNCCL, "test: all_reduce, scope: global"}, nil, unchosenTest},
 		{"host memory", []string{"test: broadcast, scope: cross, memory: host"}, nil, "native host cross broadcast 3x1K"},
 		{"one machine", both, func(f *Freedom) { f.OneMachine = true }, intra},
 		{"--engine", both, func(f *Freedom) { f.OnNCCL = nil }, unchosenTest},
 		{"--sizes", both, func(f *Freedom) { f.Sizes = false }, unchosenTest},
-		{"--ranks", ofTwo, func(f *Freedom) { f.Ranks = false }, unchosenTest},
 		{"--scope", both, func(f *Freedom) { f.Scopes = false }, global},
 		{"--op", both, func(f *Freedom) {
 			f.Ops, f.OnNCCL.Ops = false, []collectives.Op{collectives.AllReduce, collectives.Reduce}
@@ -92,6 +89,28 @@ func TestProfileChoosesTheTest(t *testing.T) {
 			t.Errorf("measured %s", got)
 		}
 	})
+}
+
+func TestProfilesChooseForAnH100(t *testing.T) {
+	builtin, err := profile.Builtin("hgx-h100-ndr")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for p, largest := range map[*profile.Profile]int64{builtin: 16 << 30, profile.NewAuto(): 8 << 30} {
+		simulate(t, p.Name, func(t *testing.T) {
+			sim, o := freeRun(t, intraOnNCCL)
+			sim.Nodes, sim.Ranks, o.Freedom.Profile = 1, 8, p
+			sim.TopologyOf = func(host string) record.Topology {
+				return record.Topology{Node: host, GPUs: slices.Repeat([]record.GPU{{Name: "NVIDIA H100 80GB HBM3"}}, 8)}
+			}
+			got := testsOfRun(t.Context(), t, sim, o)
+			for _, op := range []string{"all_reduce", "all_gather", "reduce_scatter", "alltoall"} {
+				if want := fmt.Sprintf("nccl cuda intra %s 8x%dK", op, largest>>10); !strings.Contains(got, want) {
+					t.Errorf("measured %s, but not %s", got, want)
+				}
+			}
+		})
+	}
 }
 
 func TestProfileKeepsTheCasesOfAResumedRun(t *testing.T) {

@@ -22,17 +22,21 @@ func TestAFirstRunLeadsToTheWholeNode(t *testing.T) {
 	}
 }
 
-// No GPU meets these limits, and the second does not fit in GPUs of 64 MiB.
+// The limits are for three of the four GPUs. No GPU meets them, and the second does not fit in 64 MiB.
 func TestAProfileChoosesTheLocalTest(t *testing.T) {
 	t.Parallel()
 	u := newUser(t, smallMachine("pod-h100", 1))
-	const limit = "- {test: all_gather, scope: intra, engine: nccl, ranks: 4, bytes: %s, at_least: 90000, unit: GB/s, source: test}\n"
-	profile := "name: own\nlimits:\n" + fmt.Sprintf(limit, "64K") + fmt.Sprintf(limit, "1G")
-	if err := os.WriteFile(u.dir+"/own.yaml", []byte(profile), 0o600); err != nil {
-		t.Fatal(err)
+	const limit = "- {test: all_reduce, scope: intra, engine: nccl, ranks: 3, bytes: %s, at_least: 90000, unit: GB/s, source: test}\n"
+	limits := "name: own\nlimits:\n" + fmt.Sprintf(limit, "64K") + fmt.Sprintf(limit, "1G")
+	for name, text := range map[string]string{"own": limits, "eight": limits + "gpus: {count: 8, product: H100, source: test}\n"} {
+		if err := os.WriteFile(u.dir+"/"+name+".yaml", []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	u.enter("busbw run --profile ./own.yaml -n 1 -w 0 --output r.jsonl", 3)
 	if all := u.results("r.jsonl"); len(all) != 1 || all[0].Nodes != 1 || all[0].Bytes != 64<<10 {
 		t.Errorf("%d results, the first of %d B on %d nodes", len(all), all[0].Bytes, all[0].Nodes)
 	}
+	// A node that lacks GPUs is not judged by a part of them.
+	u.enter("busbw run --profile ./eight.yaml -n 1 -w 0 --op all_reduce --scope intra --sizes 64K", 0)
 }

@@ -144,7 +144,9 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 				t.Error = err.Error()
 				return
 			}
-			if t.LineGBps = r.describePort(d).LineGBps; t.LineGBps != nil {
+			port := r.describePort(d)
+			t.Wiring = port.Wiring
+			if t.LineGBps = port.LineGBps; t.LineGBps != nil {
 				*t.LineGBps /= float64(len(rail.Port.Links())) // one queue pair uses one member of a bond
 			}
 			times, err := r.timeLoopback(d, b, qps, memory)
