@@ -280,7 +280,7 @@ func TestSelectedPortOfEachRank(t *testing.T) {
 func TestConfFileSelectsThePortsOfNCCL(t *testing.T) {
 	hcas := []rdma.HCA{{Name: "a", Ports: []rdma.Port{{Num: 1, State: 4, LinkLayer: "Ethernet", Gbps: 2.5}}},
 		{Name: "b", Ports: []rdma.Port{{Num: 1, State: 4, LinkLayer: "InfiniBand"}}}}
-	r := &runner{spec: launch.Spec{NCCL: map[string]string{},
+	r := &runner{root: fstest.MapFS{}, spec: launch.Spec{NCCL: map[string]string{},
 		Files: []settings.FileSetting{{Name: "NCCL_IB_HCA", Value: "b"}, {Name: "NCCL_IB_TC", Value: "106"}}}}
 	expectWhole(t, "the file's, of unknown rate", r.portsOfNCCL(hcas), []launch.Rail{{Name: "b:1", Layer: "InfiniBand"}})
 	r.spec.NCCL["NCCL_IB_HCA"] = "a"
@@ -309,7 +309,7 @@ func TestDescriptionOfAPort(t *testing.T) {
 }
 
 func TestSlowestPortDescribesABundle(t *testing.T) {
-	r := &runner{}
+	r := &runner{root: fstest.MapFS{}}
 	port := func(name string, lid uint16, gbps float64, mtu int) *rdma.Device {
 		return &rdma.Device{MTU: mtu,
 			Rail: rdma.Rail{HCA: rdma.HCA{Name: name}, Port: rdma.Port{Num: 1, LinkLayer: "InfiniBand", LID: lid, Gbps: gbps}}}
