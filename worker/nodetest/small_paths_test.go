@@ -17,7 +17,7 @@ func TestSmallUnusedPeerAccess(t *testing.T) {
 		{"container", "NCCL_P2P_DISABLE=1 ", false},
 		{"workstation", "", false}, // its driver offers none
 	} {
-		u := newUser(t, smallMachine(c.machine, 1, "FAKENCCL_SHM=1"))
+		u := newUser(t, smallMachine(c.machine, 1, "FAKENCCL_FAR_GPUS=1"))
 		out := u.enter(c.setting+"busbw run --sizes 1K"+oneTest, 0)
 		expectAll(t, out, "(SHM)")
 		if strings.Contains(nextCommand(out), record.P2PLevelName+"=SYS") != c.sweeps || strings.Contains(out, "have no peer access") {

@@ -13,6 +13,7 @@
 //   FAKENCCL_STACK=KiB                it fails to join on a thread with a smaller stack
 //   FAKENCCL_STALL=rank[:bytes]       it never takes part in a collective (of so many bytes)
 //   FAKENCCL_BAD_P2P=1                collectives hang unless NCCL_P2P_DISABLE=1, as where ACS blocks peer access
+//   FAKENCCL_FAR_GPUS=1               channels within a node use shared memory, as between GPUs beyond NCCL_P2P_LEVEL
 //   FAKENCCL_BLOCK=rank[:bytes]       it never comes back from the call of one
 //   FAKENCCL_FAIL=AllReduce:3         that function returns 3; with -2 it crashes
 //   FAKENCCL_ASYNC=rank:6             the communicator reports 6 after its first collective

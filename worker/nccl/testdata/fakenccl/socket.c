@@ -191,6 +191,8 @@ void fake_connect(ncclComm_t c, int nvls) {
     fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] [receive] via NET/%s/0%s", previous, previous, me, me, net, gdr);
   if (over_network(c, next))
     fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] [send] via NET/%s/0%s", me, me, next, next, net, gdr);
+  else if (fake_knob("FAKENCCL_FAR_GPUS")) // src/transport/shm.cc
+    fake_log(c, "INIT", "Channel 00 : %d[%d] -> %d[%d] via SHM/direct/direct", me, me, next, next);
   else if (!nvls)
     fake_log(c, "INIT", "Channel 00/0 : %d[%d] -> %d[%d] via P2P/%s", me, me, next, next,
              !memcmp(&c->places[next], &c->places[me], sizeof *c->places) ? "direct pointer" : has_clique(c) ? "MNNVL" : "CUMEM");
