@@ -11,7 +11,7 @@ func (b *Bench) compareNCCLPaths(res *record.Result, replies []launch.PortsReply
 	hosts := map[string]ncclpath.Host{}
 	for i, r := range replies {
 		hosts[b.Nodes[i].Host] = ncclpath.HostOf(r.Effective)
-		if b.opened[i].GPUs.AllPeers && ncclpath.Of(r.Effective).SharedMemory {
+		if ncclpath.Of(r.Effective).SharedMemory && b.opened[i].GPUs.AllPeers {
 			res.Effective = mergeEffective(res.Effective, map[string]string{record.UnusedPeerAccess: "offered by the driver"})
 		}
 	}
