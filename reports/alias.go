@@ -295,6 +295,8 @@ type (
 	Row            = compare.Row
 	Cell           = compare.Cell
 	Side           = compare.Side
+	SettingCost    = compare.SettingCost
+	MeanLoss       = compare.MeanLoss
 	SideInfo       = compare.SideInfo
 	Differ         = compare.Differ
 	NodeRow        = compare.NodeRow

@@ -90,7 +90,7 @@ func (f *caseFlags) ncclTestsTable() []ncclTestsFlag {
 		{"K", "per_iter_skip", "", &f.perIterSkip, from(0, most), rare, "leading iterations that -I leaves out"},
 		{"J", "output_file", "", &f.jsonFile, nil, rare, "also write nccl-tests' JSON report to this `file`"},
 		{"p", "parallel_init", "", &f.parallelInit, from(0, 1), rare, "no effect: ranks always start in parallel"},
-		{"M", "memory", "memory_report", &f.memoryReport, from(0, 1), rare, "only 0: no report of GPU memory use"},
+		{"M", "memory", "memory_report", &f.memoryReport, from(0, 1), rare, "1: show the GPU memory that NCCL took"},
 		{"D", "device_implementation", "", &f.deviceKernel, from(0, most), rare, "only 0: no kernels of nccl-tests"},
 		{"V", "device_cta_count", "", &f.deviceCTAs, from(1, 128), rare, "no effect with -D 0"},
 		{"H", "host_rma_implementation", "", &f.hostRMA, from(0, most), rare, "only 0: no one-sided collectives"},
@@ -123,7 +123,7 @@ func (f *caseFlags) addNCCLTestsFlags(fl *pflag.FlagSet) {
 			fl.VarP(v, n.name(), n.letter, n.usage)
 		}
 	}
-	hideFlags(fl, "memory_report", "device_implementation", "device_cta_count", "host_rma_implementation") // they can ask for nothing
+	hideFlags(fl, "device_implementation", "device_cta_count", "host_rma_implementation") // they can ask for nothing
 }
 
 // rareNCCLTestsFlags returns the names of the flags that the help lists last.
@@ -201,8 +201,6 @@ func (f *caseFlags) checkNCCLTests(fl *pflag.FlagSet) error {
 		return fmt.Errorf("-D %d selects a kernel that is part of nccl-tests; busbw measures NCCL's own (-D 0)", f.deviceKernel)
 	case f.hostRMA != 0:
 		return fmt.Errorf("-H %d selects a one-sided collective that is part of nccl-tests; busbw measures NCCL's own: omit it", f.hostRMA)
-	case f.memoryReport != 0:
-		return errors.New("-M 1: busbw does not measure the use of GPU memory; omit it, the times are the same")
 	case strings.EqualFold(f.redop, mulsum):
 		return fmt.Errorf("-o %s: busbw has no reduction with a scalar factor; the reductions are %s", mulsum, joinNames(reduce.Ops()))
 	case f.graphLaunches > 0 && f.nullStream != 0:

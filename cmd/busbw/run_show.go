@@ -15,6 +15,7 @@ import (
 
 	"busbw/coordinator/measure"
 	"busbw/coordinator/verdict"
+	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
@@ -57,6 +58,9 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	}
 	if got.Profile != "" && c.OK() && hasNoOtherStep {
 		c.Next = f.runWithProfile(got.Profile)
+	}
+	if f.memoryReport != 0 {
+		c.Cost = compare.CostOfRun(got.Results)
 	}
 	c.Next = f.next(c.Next, got, end)
 	if err := f.print(out, errs, got, &c, limits, changes); err != nil {

@@ -22,11 +22,14 @@ import (
 	"busbw/reports/terminal"
 )
 
-// tunableCluster has busbw's tuner plugin on every node.
-type tunableCluster struct{ *simcluster.Cluster }
+// tunableCluster has busbw's tuner plugin on every node, unless it lacks it on all.
+type tunableCluster struct {
+	*simcluster.Cluster
+	lacksPlugin bool
+}
 
-func (tunableCluster) NodeInfo(_ context.Context, m cluster.Member) (launch.NodeInfo, error) {
-	return launch.NodeInfo{Host: m.Host, Tuner: true}, nil
+func (c tunableCluster) NodeInfo(_ context.Context, m cluster.Member) (launch.NodeInfo, error) {
+	return launch.NodeInfo{Host: m.Host, Tuner: !c.lacksPlugin}, nil
 }
 
 // plantedChoice returns the algorithm of a case and its made-up time. Left to itself, the simulated NCCL takes Tree up
@@ -54,6 +57,14 @@ func plantedChoice(c simcluster.Command) (algorithm string, seconds float64) {
 	return algorithm, model.latency + float64(size)/model.rate
 }
 
+// plantedCost returns the made-up cost of an algorithm.
+func plantedCost(algorithm string) *record.Cost {
+	if algorithm == "NVLSTree" {
+		return &record.Cost{Memory: record.NewMemoryUse(400<<20, 560<<20, 2<<30), StartupSeconds: 4.4}
+	}
+	return &record.Cost{Memory: record.NewMemoryUse(400<<20, 320<<20, 2<<30), StartupSeconds: 4.1}
+}
+
 // plantedSweep runs a sweep of planted times into ./sweep, and returns its screen without the progress.
 func plantedSweep(t *testing.T, nodes int, args string) string {
 	t.Chdir(t.TempDir())
@@ -61,15 +72,21 @@ func plantedSweep(t *testing.T, nodes int, args string) string {
 }
 
 func plantedSweepHere(t *testing.T, nodes int, args string) string {
+	return plantedSweepOn(t, tunableCluster{Cluster: simulatedH100s(nodes)}, args)
+}
+
+func plantedSweepOn(t *testing.T, c tunableCluster, args string) string {
 	t.Setenv("COLUMNS", "80")
 	t.Setenv("LC_ALL", "C.UTF-8")
-	c := simulatedH100s(nodes)
 	c.EditReply = func(command simcluster.Command, _ int, reply any) any {
 		algorithm, seconds := plantedChoice(command)
 		switch r := reply.(type) {
 		case launch.CaseReply:
 			r.Effective = map[string]string{record.NCCLAlgorithm: algorithm, record.NCCLProtocol: "Simple", record.NCCLVersion: "2.26.2"}
 			maps.Copy(r.Effective, command.Spec.NCCL)
+			return r
+		case launch.PortsReply:
+			r.Cost = plantedCost(algorithm)
 			return r
 		case launch.BatchReply:
 			for i := range r.Seconds {
@@ -79,7 +96,7 @@ func plantedSweepHere(t *testing.T, nodes int, args string) string {
 		return reply
 	}
 	setup := measure.Setup{Errs: io.Discard, Gather: func(context.Context) (measure.Cluster, []cluster.Member, error) {
-		return tunableCluster{c}, c.Workers(), nil
+		return c, c.Workers(), nil
 	}}
 	return simulatedPage(t, func(_ *testing.T, screen *strings.Builder) error {
 		f := &sweepFlags{caseFlags: newCaseFlags()}
@@ -131,6 +148,7 @@ func TestSweepOfTheGuide(t *testing.T) {
 				`all_reduce +32 MiB to 256 MiB +16 nodes, 128 ranks +NVLSTree/Simple +\+1[89]\.\d %`,
 				`ranks hang.\n +export NCCL_TUNER_PLUGIN=.*\n +export NCCL_TUNER_CONFIG_FILE=/shared/sweep/nccl_tuner.conf`,
 				`\nspeed +NCCL_ALGO=NVLSTree against base: bandwidth 30[23]\.\d against 34[01]\.\d`,
+				`\ncost +the advice needs 960 MiB instead of 720 MiB`,
 				`largest loss: .*, which the tuner file avoids`,
 				`\n\nadvice +use the tuner file.* 3[45]\.\d % .*128 MiB`,
 			} {
@@ -204,6 +222,25 @@ func TestAGridFindsTheGainOfOneVariable(t *testing.T) {
 		}
 		if screen = plantedSweepHere(t, 2, next[1]); !strings.Contains(screen, advice) {
 			t.Errorf("%s: expected %q in\n%s", next[0], advice, screen)
+		}
+	}
+}
+
+// Tree wins at 128 MiB, the only size. The simulated NCCL follows no rule for it, as if it had not loaded the plugin.
+func TestLinesReplaceAnUnusableTunerFile(t *testing.T) {
+	want := regexp.MustCompile(`(?s)export NCCL_ALGO.*use the printed shell lines.*risk: sizes below 128 MiB and above 128 MiB`)
+	for _, lacksPlugin := range []bool{false, true} {
+		t.Chdir(t.TempDir())
+		screen := plantedSweepOn(t, tunableCluster{simulatedH100s(2), lacksPlugin},
+			"--join 10.0.0.1 --secret-file key --engine nccl --env NCCL_ALGO=Tree --sizes 128M --output sweep")
+		tried, _ := filepath.Glob("sweep/confirm-tuner-*")
+		if !want.MatchString(screen) || len(tried) != 1 {
+			t.Fatalf("lacks the plugin: %t; tried %q\n%s", lacksPlugin, tried, screen)
+		}
+		var stored strings.Builder // as release 0.9 left it, which measured only the lines
+		err := cmp.Or(os.RemoveAll(tried[0]), showSweep(&stored, &stored, "sweep", "table"))
+		if err != nil || !want.MatchString(stored.String()) {
+			t.Errorf("%v\n%s", err, &stored)
 		}
 	}
 }

@@ -13,13 +13,14 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// collectCounters adds the port counters that changed, and the NVLink traffic, to a result.
-func (b *Bench) collectCounters(ctx context.Context, res *record.Result) error {
+// collectCounters adds the port counters that changed, the NVLink traffic and NCCL's cost to a result.
+func (b *Bench) collectCounters(ctx context.Context, of Case, res *record.Result) error {
 	replies, err := ask[launch.PortsReply](ctx, b, launch.KindPorts, func(int) any { return struct{}{} }, commandGrace)
 	if err != nil {
 		return err
 	}
 	res.NVLink = b.busiestNVLink(replies)
+	res.Cost = b.costOf(of, replies)
 	res.Staged = stagedShare(replies)
 	b.ncclSockets = slowestSockets(replies, res.Pairs)
 	b.noteDataDirect(res)

@@ -37,7 +37,7 @@ func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 		return res, err
 	}
 	if res.Verbs != nil || res.Memory != record.MemoryHost || res.Over(record.LinkTCP) {
-		if err := b.collectCounters(ctx, &res); err != nil {
+		if err := b.collectCounters(ctx, c, &res); err != nil {
 			return res, err
 		}
 		b.setSocketLimit(c, &res)

@@ -153,19 +153,26 @@ func (b *Bench) sharedGPUReason(c Case) string {
 		return ""
 	}
 	for _, g := range c.groups {
-		first := map[string]int{} // first rank on each machine and GPU
-		for _, rank := range g {
-			node := launch.NodeOf(b.Nodes, rank)
-			local := rank - launch.Ranks(b.Nodes[:node])
-			has := b.opened[node].GPUs
-			key := b.machines[node] + "\x00" + has.IDs[local]
-			if other, twice := first[key]; twice {
-				return fmt.Sprintf("ranks %d and %d are both on %s of %s, but NCCL needs one GPU per rank: "+
-					"use fewer ranks or the native engine",
-					other, rank, textfmt.Clean(has.Own[local], 100), launch.NodeName(b.Nodes, node))
-			}
-			first[key] = rank
+		if shared := b.sharedGPU(g); shared != "" {
+			return shared + ", but NCCL needs one GPU per rank: use fewer ranks or the native engine"
 		}
+	}
+	return ""
+}
+
+// sharedGPU names two of the ranks that are on one GPU, or returns "".
+func (b *Bench) sharedGPU(ranks []int) string {
+	first := map[string]int{} // first rank on each machine and GPU
+	for _, rank := range ranks {
+		node := launch.NodeOf(b.Nodes, rank)
+		local := rank - launch.Ranks(b.Nodes[:node])
+		has := b.opened[node].GPUs
+		key := b.machines[node] + "\x00" + has.IDs[local]
+		if other, twice := first[key]; twice {
+			return fmt.Sprintf("ranks %d and %d are both on %s of %s",
+				other, rank, textfmt.Clean(has.Own[local], 100), launch.NodeName(b.Nodes, node))
+		}
+		first[key] = rank
 	}
 	return ""
 }

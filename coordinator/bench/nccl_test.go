@@ -40,7 +40,7 @@ func TestLimitOfNCCL(t *testing.T) {
 		effective := map[string]string{"nccl channels": ways}
 		s.session = &cannedReplies{replies: []launch.PortsReply{{Effective: effective}, {Effective: effective}}}
 		res := record.Result{Engine: "nccl", Scope: "cross", Limit: s.limitOf(c)}
-		if err := s.collectCounters(t.Context(), &res); err != nil {
+		if err := s.collectCounters(t.Context(), Case{}, &res); err != nil {
 			t.Fatal(err)
 		}
 		if (res.Limit != nil) != (want > 0) || want > 0 && math.Abs(res.Limit.GBps-want*4096/4122) > 1e-9 {
@@ -76,7 +76,7 @@ func TestLimitOfNCCLOnSockets(t *testing.T) {
 		}}
 		res := record.Result{Op: "all_reduce", Engine: "nccl", Scope: "cross", Ranks: 2, Nodes: 2, Bytes: 1e9}
 		res.Seconds = []float64{1 / c.busbw}
-		if err := s.collectCounters(t.Context(), &res); err != nil {
+		if err := s.collectCounters(t.Context(), Case{}, &res); err != nil {
 			t.Fatal(err)
 		}
 		s.setSocketLimit(Case{op: collectives.AllReduce, groups: [][]int{{0, 1}}, params: collectives.Params{Nodes: []int{0, 1}}}, &res)
@@ -100,7 +100,7 @@ func TestLimitOfAPairOnSockets(t *testing.T) {
 		c.nccl = true
 		res := s.NewResult(c)
 		res.Seconds = []float64{float64(res.Bytes) / 1e9}
-		if err := errors.Join(err, s.collectCounters(t.Context(), &res)); err != nil {
+		if err := errors.Join(err, s.collectCounters(t.Context(), Case{}, &res)); err != nil {
 			t.Fatal(err)
 		}
 		s.setSocketLimit(c, &res)

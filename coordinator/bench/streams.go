@@ -55,7 +55,7 @@ func (t *PairTester) measureStreams(ctx context.Context, c Case, inGPU bool) ([]
 		if err := run(ctx, c, running, &res); err != nil {
 			return nil, err
 		}
-		if err := t.bench.collectCounters(ctx, &res); err != nil {
+		if err := t.bench.collectCounters(ctx, c, &res); err != nil {
 			return nil, err
 		}
 		if res.InGPU() {

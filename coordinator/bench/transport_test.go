@@ -144,7 +144,7 @@ func TestCollectCounters(t *testing.T) {
 				{Device: "GPU3", Bytes: 135e9, Seconds: 0.4, Carries: 450}}, Unread: "the driver is gone"},
 	}}
 	var res record.Result
-	err := s.collectCounters(t.Context(), &res)
+	err := s.collectCounters(t.Context(), Case{}, &res)
 	got := res.Counters
 	if err != nil || len(got) != 2 {
 		t.Fatalf("%+v, %v", got, err)
@@ -220,7 +220,7 @@ func TestDataDirectNote(t *testing.T) {
 		s.session = &cannedReplies{replies: make([]launch.PortsReply, 2)}
 		s.opened = []launch.OpenReply{{}, {RDMA: launch.RDMA{DataDirect: c.available}}}
 		s.gpu = c.gpu
-		if err := s.collectCounters(t.Context(), &c.result); err != nil {
+		if err := s.collectCounters(t.Context(), Case{}, &c.result); err != nil {
 			t.Fatal(err)
 		}
 		noted := strings.Contains(strings.Join(c.result.Notes, ""), "data-direct is available but was not used")

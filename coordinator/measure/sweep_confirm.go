@@ -55,6 +55,27 @@ func (s *SweepResult) readConfirmation(t *compare.Tuning) error {
 	return t.Confirm(c.files[0].results, c.files[1].results)
 }
 
+// fallBack advises the lines instead of a tuner file that cannot be used. It also keeps lines that an earlier release
+// has measured, or that sweep would become incomplete.
+func (s *SweepResult) fallBack(t *compare.Tuning) error {
+	file := t.Advice
+	if file.Fallback() == nil {
+		return nil
+	}
+	t.Advice = file.Fallback()
+	if err := s.readConfirmation(t); err != nil {
+		return err
+	}
+	onlyLinesAreMeasured := file.Outcome == compare.Pending && t.Advice.Outcome != compare.Pending
+	switch {
+	case file.IsUnusable():
+		t.Warnings = append(t.Warnings, "a tuner file would change only the measured sizes, but it could not be confirmed: "+file.Why)
+	case !onlyLinesAreMeasured:
+		t.Advice = file
+	}
+	return nil
+}
+
 // unmeasuredAdvice returns the comparison if its advice has yet to be measured, and nil otherwise.
 func (s *sweep) unmeasuredAdvice() (*compare.Tuning, error) {
 	t, err := s.Compare(s.opts.Margin)
@@ -67,12 +88,23 @@ func (s *sweep) unmeasuredAdvice() (*compare.Tuning, error) {
 	return t, nil
 }
 
-// confirm measures the sweep's advice against the baseline.
-func (s *sweep) confirm(ctx context.Context, began time.Time) (err error) {
+// confirm measures the sweep's advice, and then its fallback if that has replaced it.
+func (s *sweep) confirm(ctx context.Context, began time.Time) error {
 	t, err := s.unmeasuredAdvice()
 	if t == nil {
 		return err
 	}
+	if err := s.measureAdvice(ctx, t, began); err != nil || t.Advice.Fallback() == nil {
+		return err
+	}
+	if t, err = s.unmeasuredAdvice(); t == nil || t.Advice.Setting == 0 {
+		return err
+	}
+	return s.measureAdvice(ctx, t, began)
+}
+
+// measureAdvice measures t.Advice against the baseline.
+func (s *sweep) measureAdvice(ctx context.Context, t *compare.Tuning, began time.Time) (err error) {
 	result, dir := s.confirmation(t)
 	launches := 2 * result.Manifest.Launches
 	if b := s.opts.Budget; b > 0 && len(s.launchTimes) > 0 && time.Since(began)+time.Duration(launches)*s.typicalLaunchTime() > b {

@@ -250,7 +250,10 @@ func (s *SweepResult) Compare(margin float64) (*compare.Tuning, error) {
 	if t.Advise(trials); t.Advice == nil {
 		return t, nil
 	}
-	return t, s.readConfirmation(t)
+	if err := s.readConfirmation(t); err != nil {
+		return t, err
+	}
+	return t, s.fallBack(t)
 }
 
 // advisedVariant returns variant i as its lines set it.
@@ -266,8 +269,8 @@ func (s *SweepResult) Trials() (trials []compare.Trial) {
 	for i := range s.Manifest.Variants {
 		v := s.advisedVariant(i)
 		trial := compare.Trial{Name: v.Name, Results: s.files[i].results}
-		if s.Manifest.Engine == record.NCCLEngine && v.ForcesLL128() {
-			trial.Caution = "forcing LL128 can corrupt data on hardware that does not support it"
+		if s.Manifest.Engine == record.NCCLEngine {
+			trial.Caution = v.Caution()
 		}
 		trial.Unsafe = s.Manifest.Engine == record.NCCLEngine && v.LacksFallback(trial.Results)
 		trial.Lines = v.Exports(cmp.Or(s.Manifest.Engine, record.NativeEngine))

@@ -270,14 +270,15 @@ func (s *script) assignments(text string) ([]textio.Setting, error) {
 func (s *script) assign(to variables, set []textio.Setting, overwrite bool) error {
 	for _, a := range set {
 		name, v := textfmt.Clean(a.Name, maxName), s.expand(a.Value)
+		libraries := libraryAdvice(a.Name, a.Value)
 		switch old, had := s.vars[a.Name]; {
 		case slices.Contains(Reserved, a.Name):
 			s.note("%s is ignored: busbw sets it itself", name)
 			continue
 		case strings.HasPrefix(a.Name, "NCCL_") && !isSetting(a.Name) && !had:
 			s.note("%s is ignored: NCCL does not read it", name)
-		case (a.Name == LibraryPathName || a.Name == "LD_PRELOAD") && !had && strings.Contains(strings.ToLower(a.Value), "nccl"):
-			s.note("%s is ignored: choose the NCCL library with --library, or with library: in a matrix", name)
+		case libraries != "":
+			s.note("%s is ignored: %s", name, libraries)
 		case a.Bare && had:
 			v = old
 			v.local = false
@@ -301,6 +302,21 @@ func (s *script) assign(to variables, set []textio.Setting, overwrite bool) erro
 	}
 	return nil
 }
+
+// libraryAdvice says how to sweep the libraries that a script's variable selects, or returns "" if they do not concern NCCL.
+// The name of a directory need not show whether it holds NCCL or a plugin, and LD_LIBRARY_PATH serves both.
+func libraryAdvice(name, value string) string {
+	value = strings.ToLower(value)
+	switch {
+	case name == "LD_PRELOAD" && strings.Contains(value, "libnccl.so"):
+		return "choose the NCCL library with --library, or with library: in a matrix"
+	case (name == "LD_PRELOAD" || name == LibraryPathName) && ncclLibraries.MatchString(value):
+		return "to load a plugin or NCCL from its directories, add --env " + LibraryPathName + "=DIR:DIR, or set it in a matrix"
+	}
+	return ""
+}
+
+var ncclLibraries = lazyregexp.New(`nccl|libfabric|aws.ofi`)
 
 // finish returns the commands of a script or YAML document. A text without commands counts as one command.
 func (s *script) finish() []command {

@@ -65,11 +65,14 @@ func TestConditionsAreNoted(t *testing.T) {
 
 func TestUnreadSettingsAreNoted(t *testing.T) {
 	for text, want := range map[string]string{
-		"{{- range $k, $v := .Values.env }}":  "other files",
-		"envFrom:":                            "other files",
-		"source ./nccl-env.sh":                "other files",
-		"export FI_PROVIDER=efa":              "only with --engine nccl",
-		"export LD_PRELOAD=/opt/libnccl.so.2": "--library",
+		"{{- range $k, $v := .Values.env }}":                           "other files",
+		"envFrom:":                                                     "other files",
+		"source ./nccl-env.sh":                                         "other files",
+		"export FI_PROVIDER=efa":                                       "only with --engine nccl",
+		"export LD_PRELOAD=/opt/libnccl.so.2":                          "--library",
+		"export LD_LIBRARY_PATH=/soft/aws-ofi-nccl/lib":                "--env LD_LIBRARY_PATH=",
+		"export LD_LIBRARY_PATH=/a\nexport LD_LIBRARY_PATH=/libfabric": "--env LD_LIBRARY_PATH=",
+		"export LD_PRELOAD=/opt/libnccl-net.so":                        "--env LD_LIBRARY_PATH=",
 	} {
 		if _, notes, err := firstVariant([]byte(text), emptyEnv); !strings.Contains(fmt.Sprint(notes), want) ||
 			want == "other files" && len(notes) != 1 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -35,10 +36,16 @@ type Advice struct {
 	Rules     string   `json:"-"`                 // the lines of the tuner file that busbw's plugin applies
 	Resume    string   `json:"-"`                 // the command that measures it; the caller sets it
 
+	Cost    *SettingCost `json:"cost,omitempty"`    // from the fresh launches once there are any
+	Risk    string       `json:"risk,omitempty"`    // of the lines, at sizes that were not measured
+	Caution string       `json:"caution,omitempty"` // a safeguard that it removes, or a tuner that it displaces
+
+	baselineCost *SettingCost // from the same launches as Cost
+	fallback     *Advice
+	ignored      bool // NCCL did not load busbw's tuner plugin in the fresh launches
 	won          []*Band
 	rules        []tunedRange
 	fresh        []Band // of the fresh launches, in which the advice is setting 1
-	caution      string
 	peak, loss   string // the largest gain and significant loss, with their sizes; from the fresh launches once there are any
 	disqualified bool
 }
@@ -47,7 +54,7 @@ type Advice struct {
 const ownTuner = "busbw"
 
 // Advise sets t.Advice, unless the baseline is the best. It prefers the lines, which need no plugin, unless the tuner
-// file avoids their loss or gains more than the margin over them.
+// file avoids their loss or their Risk, or gains more than the margin over them.
 func (t *Tuning) Advise(trials []Trial) {
 	if t.Cures != nil { // speed comes second
 		return
@@ -78,18 +85,19 @@ func (t *Tuning) Advise(trials []Trial) {
 	}
 	file.peak = t.largestText(func(b *Band, e *Entry) bool { return e.Setting == b.Winner && slices.Contains(file.won, b) })
 	if file.Displaces = otherTuner(trials[0].Results); file.Displaces != "" && file.won != nil {
-		file.caution = fmt.Sprintf("busbw's tuner plugin replaces the baseline's (%s), even for operations and sizes that were not swept",
+		file.Caution = fmt.Sprintf("busbw's tuner plugin replaces the baseline's (%s), even for operations and sizes that were not swept",
 			file.Displaces)
-		t.Warnings = append(t.Warnings, file.caution)
+		t.Warnings = append(t.Warnings, file.Caution)
 	}
+	// The file has no use if most of the gain is from variables that it cannot express.
+	replacesLines := sliceutil.All(t.Settings[best].changed, isChoiceVariable) || lead >= -math.Log1p(t.Margin)
 	switch {
 	case file.won != nil && (best == 0 || lead > needed):
 		t.Advice = file
+	case file.won != nil && lines.Risk != "" && replacesLines:
+		t.Advice, file.fallback = file, lines
 	case best != 0:
 		t.Advice = lines
-	}
-	if cost := t.costText(t.Advice); cost != "" {
-		t.Advice.caution, t.Warnings = joinClauses(t.Advice.caution, cost), append(t.Warnings, cost)
 	}
 }
 
@@ -97,7 +105,8 @@ func (t *Tuning) Advise(trials []Trial) {
 func (t *Tuning) adviseLines() *Advice {
 	best := t.bestSetting()
 	return &Advice{
-		Setting: best, Lines: t.Settings[best].Lines, Outcome: Pending, caution: t.Settings[best].caution,
+		Setting: best, Lines: t.Settings[best].Lines, Outcome: Pending, Caution: t.Settings[best].caution,
+		Risk: t.unmeasuredRisk(best), Cost: t.Settings[best].Cost, baselineCost: t.Settings[0].Cost,
 		peak: t.largestText(func(_ *Band, e *Entry) bool { return e.Setting == best && e.Verdict == Faster }),
 		loss: t.largestText(func(_ *Band, e *Entry) bool { return e.Setting == best && e.Verdict == Slower }),
 	}
@@ -166,6 +175,7 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 		return nil
 	}
 	a.fresh = fresh.Bands
+	a.Cost, a.baselineCost = fresh.Settings[1].Cost, fresh.Settings[0].Cost
 	var all, won []Row
 	var best, worst float64
 	for i := range fresh.Bands {
@@ -187,23 +197,30 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 			}
 		}
 	}
-	a.Gain, a.Overall = testOnce(won, t.Margin), testOnce(all, t.Margin)
+	a.Gain, a.Overall = testOnce(won, 1, t.Margin), testOnce(all, 1, t.Margin)
 	switch {
 	case a.Gain == nil || a.Overall == nil:
 		a.Gain, a.Overall, a.Why = nil, nil, "too few launches have a result at every size"
 	case a.Gain.Verdict != Faster:
-		a.Why = "it is not significantly faster"
+		a.Why, a.ignored = "it is not significantly faster", a.Setting == 0 && !slices.ContainsFunc(advised, loadedOwnTuner)
+		if a.ignored {
+			a.Why += ", and NCCL's log does not show busbw's tuner plugin"
+		}
 	case a.Overall.Verdict == Slower, a.Setting == 0 && a.loss != "": // the purpose of the file is to lose nowhere
 		a.Why = "it loses elsewhere"
+	case fresh.stalls(1):
+		a.Why = "it " + fresh.stallOf(1)
+	case losesOnAverage(won, t.Margin), losesOnAverage(all, t.Margin):
+		a.Why = "it stalls in some iterations, and so takes longer on average"
 	default:
 		a.Outcome = Confirmed
 	}
 	return nil
 }
 
-// testOnce compares the second side with the first over some rows. It returns nil if the launches are too few.
-func testOnce(rows []Row, margin float64) *Entry {
-	base, mine := scores(rows, 0), scores(rows, 1)
+// testOnce compares a side with the first over some rows. It returns nil if the launches are too few.
+func testOnce(rows []Row, side int, margin float64) *Entry {
+	base, mine := scores(rows, 0), scores(rows, side)
 	between, ok := stats.RatioInterval(mine, base)
 	if !ok {
 		return nil

@@ -25,7 +25,7 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	}
 	why := textfmt.SanitizeText(cmp.Or(a.Why, "its fresh launches are missing"))
 	c.Verdict, c.Advice = record.Unknown, joinClauses("NOT confirmed: "+name+", "+gain, why)
-	c.Note = joinClauses(a.caution, t.inconclusiveText())
+	c.Note = joinClauses(a.Caution, t.inconclusiveText())
 	if a.Setting != 0 && t.Settings[a.Setting].Unsafe {
 		c.Note = joinClauses("as in the baseline, NCCL_ALGO "+unsafeText, c.Note)
 	}
@@ -47,6 +47,9 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 		if a.Setting == 0 { // the stored file may be missing, or have other rules
 			c.Next += ", or just write its file: " + a.Resume
 		}
+	}
+	if a.Outcome != Refuted {
+		c.Advice = joinClauses(c.Advice, a.Risk)
 	}
 	if t.Advice == nil { // the caller of Tune asked for no confirmation
 		c.Verdict, c.Next = record.Pass, textfmt.Printable(strings.Join(a.Lines, "; "))

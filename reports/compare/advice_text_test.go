@@ -11,7 +11,7 @@ func TestEachOutcomeOfAdvice(t *testing.T) {
 	}{
 		"confirmed": {Advice{Setting: 1, Outcome: Confirmed, Gain: gain, Overall: &Entry{Change: new(0.1)}},
 			"pass||11 66 8 30.0 95 20.0 40.0 10.0||| 1"},
-		"a confirmed file":  {Advice{Outcome: Confirmed, caution: "88"}, "pass||66||88| 1"},
+		"a confirmed file":  {Advice{Outcome: Confirmed, Caution: "88"}, "pass||66||88| 1"},
 		"pending":           {Advice{Setting: 1, Outcome: Pending}, "unknown||11 66|||77 2"},
 		"skipped":           {Advice{Outcome: Skipped}, "unknown||66|||77 2"},
 		"unplanned":         {Advice{Setting: 1, Outcome: Unplanned}, "unknown||11 66||| 2"},

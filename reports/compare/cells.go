@@ -61,7 +61,9 @@ func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 		}
 	}
 	for _, rs := range of {
-		row.Cells = append(row.Cells, newCell(rs, row.byBusbw, o))
+		cell := newCell(rs, row.byBusbw, o)
+		cell.means = newMeansCell(rs, row.byBusbw)
+		row.Cells = append(row.Cells, cell)
 	}
 	return row
 }
@@ -207,7 +209,7 @@ func sideInfo(s Side, at int, cases map[string][][]record.Result) SideInfo {
 	for _, r := range s.Results {
 		launches[launchID{r.Run, r.Launch}], runs[r.Run] = true, true
 	}
-	info := SideInfo{Label: s.Label, Results: len(s.Results), Launches: len(launches), Runs: len(runs)}
+	info := SideInfo{Label: s.Label, Results: len(s.Results), Launches: len(launches), Runs: len(runs), Cost: costOf(s.Results)}
 	for _, of := range cases {
 		sides := sliceutil.Count(of, func(rs []record.Result) bool { return len(rs) > 0 })
 		if len(of[at]) > 0 && sides == 1 {

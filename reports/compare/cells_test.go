@@ -181,5 +181,6 @@ func TestKnownCountsOfSides(t *testing.T) {
 		{"b", records{taking(1), taking(1, ofBytes(16)), taking(1, ofBytes(32)), taking(1, ofBytes(64))}},
 		{"c", records{taking(1, ofBytes(64))}},
 	}, CompareOptions{})
-	expectListed(t, "results, launches, runs and own cases; rows", "[{a 4 3 2 1} {b 4 1 1 2} {c 1 1 1 0}] 1", got.Sides, len(got.Rows))
+	expectListed(t, "results, launches, runs and own cases; rows", "[{a 4 3 2 1 <nil>} {b 4 1 1 2 <nil>} {c 1 1 1 0 <nil>}] 1",
+		got.Sides, len(got.Rows))
 }

@@ -68,6 +68,8 @@ type Cell struct {
 	Why      string      `json:"why,omitempty"`             // the reason for the verdict, if it needs one
 	// Inconclusive qualifies the verdict Same: noise hides differences of more than 20 %.
 	Inconclusive bool       `json:"inconclusive,omitempty"`
+	MeanLoss     *MeanLoss  `json:"mean_loss,omitempty"`
+	means        *Cell      // the same by the launches' means
 	underpowered bool       // the verdict is Same, and with so few launches for so many rows it could be no other
 	speeds       []float64  // one per launch
 	launches     []launchID // parallel to speeds
@@ -140,6 +142,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 		c.Sides = append(c.Sides, sideInfo(sides[i], i, cases))
 		if i > 0 {
 			c.judge(i)
+			c.judgeMeans(i)
 			c.carriers = append(c.carriers, carrierChanges(sides, i, cases, order)...)
 		}
 	}
@@ -251,6 +254,8 @@ type SideInfo struct {
 	Launches int    `json:"launches"`
 	Runs     int    `json:"runs"`
 	Only     int    `json:"only,omitempty"` // cases that no other side has
+
+	Cost *SettingCost `json:"cost,omitempty"`
 }
 
 // maxSettingSides is the most sides that splitBySetting creates.

@@ -53,6 +53,10 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	if wrong == "" && (few || noisy || lost || out.Behind != "") {
 		out.Verdict = record.Unknown
 	}
+	if stalls := c.stallsText(); stalls != "" {
+		out.Title, out.Behind = stalls, joinClauses(stalls, out.Behind)
+	}
+	out.Cost = c.costText()
 	if c.sequential {
 		notes = append(notes, "measured at different times: a change in the machine would look the same")
 	}

@@ -111,9 +111,10 @@ func (c *Comparison) Judged() (n int) {
 	return n
 }
 
-// Regressions describes the cells that take significantly longer than the baseline, by at least the fraction by, or
-// that lack a valid measurement where the baseline has one. It also describes what a variant planned, or lost to a crash
-// or a cut, and crashes that the baseline does not share. A case that a variant never asked for is no regression.
+// Regressions describes the cells that take significantly longer than the baseline, by at least the fraction by in
+// their medians or means, or that lack a valid measurement where the baseline has one. It also describes what a variant
+// planned, or lost to a crash or a cut, and crashes that the baseline does not share.
+// A case that a variant never asked for is no regression.
 func (c *Comparison) Regressions(by float64) (found []string) {
 	for i := range c.Rows {
 		r := &c.Rows[i]
@@ -123,6 +124,8 @@ func (c *Comparison) Regressions(by float64) (found []string) {
 			switch {
 			case b.Verdict == Slower && extraTime(*b.Change) >= by:
 				found = append(found, fmt.Sprintf("%s: takes %s longer", where, textfmt.Percent(extraTime(*b.Change))))
+			case b.MeanLoss != nil && extraTime(b.MeanLoss.Change) >= by:
+				found = append(found, where+": "+b.MeanLoss.text())
 			case !r.Cells[0].invalid() && (b.Verdict == Wrong || b.Verdict == Beyond || b.Verdict == Failed):
 				found = append(found, fmt.Sprintf("%s: %s, %s", where, b.Verdict, b.Why))
 			}

@@ -66,7 +66,7 @@ func (c *Comparison) Overview() *Overview {
 			}
 		}
 	}
-	o.Sections = append(o.Sections, c.nodeTables()...)
+	o.Sections = slices.Concat(o.Sections, costTables(c.Sides), c.nodeTables())
 	return o
 }
 
@@ -74,7 +74,7 @@ func (c *Comparison) Overview() *Overview {
 func (t *Tuning) Overview() *Overview {
 	o := &Overview{Conclusion: t.Conclude(), MeasuredOn: t.measuredOn(), Notes: t.notes()}
 	o.Lines, o.Affects = t.instructions()
-	o.Sections = t.tables(tuningHeads, t.allRows)
+	o.Sections = append(t.tables(tuningHeads, t.allRows), t.costTables()...)
 	for side := range t.Settings {
 		o.Sides = append(o.Sides, t.label(side))
 	}

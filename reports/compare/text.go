@@ -99,6 +99,9 @@ func (r *Row) texts(side int, label string) []string {
 	if c.Launches == 0 && c.Verdict == "" {
 		out[9] = "absent"
 	}
+	if c.MeanLoss.isStall() {
+		out[9] = stallsVerdict
+	}
 	if c.Verdict == Wrong {
 		return out
 	}
@@ -248,7 +251,7 @@ func verdictColor(word string) record.Verdict {
 	switch word {
 	case Faster:
 		return record.Pass
-	case Slower:
+	case Slower, stallsVerdict:
 		return record.Warn
 	case Wrong, Beyond, Failed:
 		return record.Fail
@@ -265,6 +268,7 @@ func compareMarkdown(b *bytes.Buffer, c *Comparison, _ terminal.Terminal) error 
 		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
 	}
 	writeMarkdownTables(b, c.tables(), "|---|---|--:|--:|--:|--:|--:|--:|--:|---|")
+	writeMarkdownTables(b, costTables(c.Sides), costRule)
 	writeMarkdownTables(b, c.nodeTables(), "|---|---|--:|--:|--:|---|")
 	fmt.Fprintf(b, "\n%s\n", fmtutil.EscapeMarkdown(strings.Join(c.legend(), " ")))
 	return nil

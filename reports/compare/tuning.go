@@ -55,6 +55,9 @@ type Tried struct {
 	opaque   []string // its variables that NCCL read, and whose effect the log need not show
 	caution  string   // of its Trial
 	failed   bool     // in some case
+	changed  []string // the variables of NCCL in which it differs from the baseline
+
+	Cost *SettingCost `json:"cost,omitempty"`
 }
 
 // Band is a range of sizes of one operation in one scope. A launch is scored by the geometric mean of its speed
@@ -82,6 +85,7 @@ type Entry struct {
 	P        *float64    `json:"p,omitempty"`
 	Verdict  string      `json:"verdict,omitempty"`
 	Channels int         `json:"channels,omitempty"` // the most that the ranks report
+	MeanLoss *MeanLoss   `json:"mean_loss,omitempty"`
 	scores   []float64
 
 	underpowered bool // the verdict is Same, and with so few launches for so many tests it could be no other
@@ -109,7 +113,8 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	t := &Tuning{Margin: margin}
 	var sides []Side
 	for _, tr := range trials {
-		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines, Unsafe: tr.Unsafe, caution: tr.Caution})
+		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines, Unsafe: tr.Unsafe, caution: tr.Caution,
+			Cost: costOf(tr.Results), changed: changedVariables(trials[0].Results, tr.Results)})
 		sides = append(sides, Side{tr.Name, tr.Results})
 	}
 	sides = append(sides, Side{"A/A", twice})

@@ -3,7 +3,6 @@ package compare
 import (
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"busbw/reports/record"
@@ -121,8 +120,7 @@ func scores(rows []Row, side int) (out []float64) {
 func (b *Band) channels(results []record.Result) (most int) {
 	for i := range results {
 		if r := &results[i]; b.has(r) {
-			native, _ := strconv.Atoi(r.Effective["channels"])
-			most = max(most, native, loggedChannels(r))
+			most = max(most, channelsOf(r))
 		}
 	}
 	return most

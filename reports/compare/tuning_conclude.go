@@ -51,7 +51,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 		}
 		findings = append(findings, text+": the variable "+unsafeText)
 	}
-	c.Behind = strings.Join(findings, "; ")
+	c.Behind = joinClauses(t.stallsText(), strings.Join(findings, "; "))
 	switch {
 	case t.Cures != nil:
 		t.concludeCure(&c)
@@ -67,7 +67,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 		t.concludeWithoutAdvice(&c)
 	}
 	c.Title = conclusion.SpeedLines(c.Advice)[0]
-	c.Note = joinClauses(c.Note, t.leanerText(a))
+	c.Cost = t.costText(a)
 	if slices.ContainsFunc(t.baseline, func(r record.Result) bool { return r.Engine == record.NativeEngine }) {
 		c.Note = joinClauses(NativeSweepNote, c.Note)
 	}
@@ -189,6 +189,8 @@ func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 		why := "is not faster over all sizes"
 		if t.breaksJobs(gain.Setting) {
 			why = "is unsafe"
+		} else if t.stalls(gain.Setting) {
+			why = "stalls at other sizes"
 		}
 		c.Advice = fmt.Sprintf("some sizes are faster, but there is no safe advice yet; %s is %s, but %s, and no tuner file can express it",
 			t.label(gain.Setting), t.changeAt(gain, gainAt), why)
@@ -203,6 +205,8 @@ func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 	case t.unjudged() != nil:
 		c.Verdict, c.Next = record.Unknown, keepSettings
 		c.Advice = t.keepText() + ": no setting is significantly faster where it could be tested"
+	case t.stallsText() != "":
+		c.Advice, c.Next = t.keepText()+": no setting is significantly faster without stalls", keepSettings
 	default:
 		c.Advice, c.Next = t.keepText()+": no setting is significantly faster", keepSettings
 	}

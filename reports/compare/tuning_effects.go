@@ -129,3 +129,17 @@ func effects(base, mine *record.Result) (all []string) {
 	}
 	return all
 }
+
+// findSideEffects clears Inert where a setting's cost or stalls show an effect that the ranks do not report.
+func (t *Tuning) findSideEffects() {
+	for i := 1; i < len(t.Settings); i++ {
+		s := &t.Settings[i]
+		effect := s.Cost.against(t.Settings[0].Cost).text("it")
+		if t.stalls(i) {
+			effect = joinClauses(effect, "it stalls in some iterations")
+		}
+		if s.Inert && effect != "" {
+			s.Inert, s.Effects = false, []string{effect}
+		}
+	}
+}

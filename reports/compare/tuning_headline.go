@@ -12,10 +12,7 @@ import (
 // comparison returns the sweep size by size, with a side for each setting. A size within a range was not tested, so it has
 // the verdict of the range only if it agrees with it.
 func (t *Tuning) comparison() *Comparison {
-	c := &Comparison{Margin: t.Margin}
-	for _, s := range t.Settings {
-		c.Sides = append(c.Sides, SideInfo{Label: s.Name})
-	}
+	c := &Comparison{Margin: t.Margin, Sides: t.sides()}
 	for i := range t.Bands {
 		b := &t.Bands[i]
 		for _, r := range b.rows {

@@ -118,6 +118,8 @@ func (e *Entry) changeCell() string {
 
 func (t *Tuning) verdictCell(b *Band, e *Entry) string {
 	switch {
+	case e.MeanLoss.isStall():
+		return stallsVerdict
 	case t.Settings[e.Setting].Inert && e.Change != nil:
 		return "no effect"
 	case b.Inconclusive && e.Verdict == Same:
@@ -190,7 +192,7 @@ func (t *Tuning) notes() []string {
 // warningLines returns the warnings that the conclusion does not have.
 func (t *Tuning) warningLines() (lines []string) {
 	for _, w := range t.Warnings {
-		if t.Advice == nil || !strings.Contains(t.Advice.caution, w) {
+		if t.Advice == nil || !strings.Contains(t.Advice.Caution, w) {
 			lines = append(lines, "warning: "+textfmt.SanitizeText(w))
 		}
 	}
@@ -233,6 +235,7 @@ func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) error {
 		fmt.Fprintf(b, "```\n%s\n```\n", strings.ReplaceAll(strings.Join(lines, "\n"), "```", "'''"))
 	}
 	writeMarkdownTables(b, t.tables(tuningHeads, t.allRows), "|---|---|--:|--:|--:|--:|--:|--:|---|")
+	writeMarkdownTables(b, t.costTables(), costRule)
 	for _, l := range t.notes() {
 		fmt.Fprintf(b, "- %s\n", fmtutil.EscapeMarkdown(l))
 	}

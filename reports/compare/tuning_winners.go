@@ -57,6 +57,8 @@ func (t *Tuning) judge() {
 			s.Effects = []string{"NCCL read " + textfmt.SanitizeText(strings.Join(s.opaque, ", ")) + "; only the speed shows the effect"}
 		}
 	}
+	t.judgeMeans()
+	t.findSideEffects()
 	if need := LeastLaunches(max(t.Tests, 1)); t.Tests > 0 && fewest < need {
 		t.Warnings = append(t.Warnings,
 			fmt.Sprintf("%d tests are too many for %d launches per setting: no difference can be significant; "+
@@ -91,13 +93,13 @@ func (t *Tuning) pickWinner(b *Band) {
 				"either its effect is not reported, or the noise is larger than the A/A test found",
 				b.where(), t.Settings[e.Setting].Name, t.Settings[e.Setting].Name, e.Verdict))
 		}
-		if best.Setting == 0 && e.Verdict == Faster && !inert {
+		if best.Setting == 0 && e.gains() && !inert {
 			best = e
 		}
 	}
 	fastest := best
 	for _, e := range b.Entries {
-		qualifies := e.Verdict == Faster && !t.Settings[e.Setting].Inert && !e.trails(&fastest, t.Margin)
+		qualifies := e.gains() && !t.Settings[e.Setting].Inert && !e.trails(&fastest, t.Margin)
 		if qualifies && isFewer(e.Channels, best.Channels) {
 			best = e
 		}
@@ -106,7 +108,7 @@ func (t *Tuning) pickWinner(b *Band) {
 	mayWin := func(e Entry) bool { return e.Setting != 0 && e.Verdict != Slower }
 	b.Inconclusive = t.Tests > 0 && b.Winner == 0 && slices.ContainsFunc(b.Entries, mayWin) && b.hidden() > maxHidden
 	for _, e := range b.Entries {
-		if e.Setting != best.Setting && len(e.scores) > 0 && !e.trails(&best, 0) {
+		if e.Setting != best.Setting && len(e.scores) > 0 && !e.trails(&best, 0) && !e.MeanLoss.isStall() {
 			b.Tied = append(b.Tied, e.Setting)
 		}
 	}
@@ -146,7 +148,8 @@ func isFewer(channels, than int) bool { return 0 < channels && channels < than }
 // every band, the one with the fewest channels comes first.
 func (t *Tuning) rankOverall() {
 	for i, s := range t.Settings {
-		if s.Out != "" || s.Inert || i > 0 && !slices.ContainsFunc(t.Bands, func(b Band) bool { return b.beatsBaseline(i) }) {
+		isCandidate := i == 0 || slices.ContainsFunc(t.Bands, func(b Band) bool { return b.beatsBaseline(i) })
+		if s.Out != "" || s.Inert || !isCandidate || t.stalls(i) {
 			continue
 		}
 		c := Choice{Setting: i}
@@ -194,8 +197,11 @@ func (t *Tuning) totalChannels(setting int) (sum int) {
 
 // beatsBaseline reports whether a setting is significantly faster than the baseline in this band.
 func (b *Band) beatsBaseline(setting int) bool {
-	return b.entry(setting).Verdict == Faster
+	return b.entry(setting).gains()
 }
+
+// gains reports whether the entry is significantly faster, and does not stall.
+func (e *Entry) gains() bool { return e.Verdict == Faster && !e.MeanLoss.isStall() }
 
 // speed returns the speed relative to the baseline's, or 0 without a result.
 func (e *Entry) speed() float64 {

@@ -61,7 +61,7 @@ func checkAnyInput(t *testing.T, text []byte) {
 }
 
 func FuzzText(f *testing.F) {
-	seeds(f, plainLog, strings.ReplaceAll(plainLog, "\n", "\n0: "))
+	seeds(f, plainLog, tableBeforeMemory+memoryLine, strings.ReplaceAll(plainLog, "\n", "\n0: "))
 	f.Fuzz(func(t *testing.T, text []byte) { checkAnyInput(t, text) })
 }
 

@@ -16,7 +16,15 @@ type MemoryUse struct {
 	NCCL       int64 `json:"nccl_bytes"`       // Init and Collective of one rank; in an import, the sum of their maxima
 	Init       int64 `json:"init_bytes"`       // while the communicator was created
 	Collective int64 `json:"collective_bytes"` // while it ran collectives
-	Buffers    int64 `json:"buffer_bytes"`     // the benchmark's own buffers, and their registration
+	Buffers    int64 `json:"buffer_bytes"`     // the benchmark's own buffers
+}
+
+// NewMemoryUse returns the use of one rank. It returns nil if free memory grew, as it does when another program ends.
+func NewMemoryUse(init, collective, buffers int64) *MemoryUse {
+	if init < 0 || init+collective < 0 {
+		return nil
+	}
+	return &MemoryUse{NCCL: init + collective, Init: init, Collective: max(0, collective), Buffers: max(0, buffers)}
 }
 
 // Max returns the larger of each value that c or other has.

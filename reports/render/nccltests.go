@@ -23,6 +23,7 @@ type placementPair struct{ out, in *record.Measurement }
 type NCCLTestsOptions struct {
 	EachCycle    bool // -N: rows for each launch, instead of their median
 	Timestamps   bool // -S
+	Memory       bool // -M
 	PerIteration bool // -I
 	Skip         int  // -K: leading samples that PerIteration leaves out
 }

@@ -73,7 +73,7 @@ func (t NCCLTest) writeText(b *bytes.Buffer) {
 		mean = fmt.Sprintf("%.6g", *meanBusbw)
 	}
 	fmt.Fprintf(b, "# Out of bounds values : %d %s\n# Avg bus bandwidth    : %s \n", wrong, verdict, mean)
-	fmt.Fprintf(b, "#\n# Collective test concluded: %s\n#\n", t.title())
+	fmt.Fprintf(b, "#\n# Collective test concluded: %s\n%s#\n", t.title(), t.memoryLine())
 	for _, text := range t.failures() {
 		fmt.Fprintf(b, "# error: %s\n", text)
 	}

@@ -101,6 +101,7 @@ func describe(ordinal int) (Info, error) {
 	// Older drivers have neither these attributes nor these features.
 	var v C.int
 	i.GPUDirect = C.gpu_attribute(&v, C.CU_ATTR_GPU_DIRECT_RDMA, C.CUdevice(ordinal)) == 0 && v != 0
+	i.Integrated = C.gpu_attribute(&v, C.CU_ATTR_INTEGRATED, C.CUdevice(ordinal)) == 0 && v != 0
 	i.DMABuf = C.gpu_attribute(&v, C.CU_ATTR_DMA_BUF, C.CUdevice(ordinal)) == 0 && v != 0
 	return i, nil
 }

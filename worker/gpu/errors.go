@@ -154,6 +154,7 @@ type Info struct {
 	SMs             int    // streaming multiprocessors
 	GPUDirect       bool   // supports GPUDirect RDMA
 	DMABuf          bool   // can export memory as a dma-buf
+	Integrated      bool   // its memory is the host's
 }
 
 // MinCompute is the lowest compute capability that busbw has kernels for.

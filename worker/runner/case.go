@@ -114,6 +114,9 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 			return nil, err
 		}
 	}
+	if c.nccl {
+		r.skipOwnMemory()
+	}
 	r.reportGDR(&reply)
 	reply.Join = r.mesh != nil && r.mesh.needsJoin
 	r.collectGarbage()

@@ -34,6 +34,7 @@ const (
 const (
 	kindAssign = "assign" // assignment → nothing
 	kindFree   = "free"   // nothing → nothing: leave the GPU's memory to the native engine
+	kindLeave  = "leave"  // nothing → nothing: destroy the communicator
 )
 
 // An assignment gives a child its GPU. The others stay visible, or NCCL would have no peer access.
@@ -65,6 +66,11 @@ func (r *runner) handleAsChild(ctx context.Context, c launch.Command) (any, erro
 		return decodeAndCall(c.Body, r.assign)
 	case kindFree:
 		return nil, r.freeBuffers()
+	case kindLeave:
+		if err := r.onRanks(r.ranks, (*rank).unregister); err != nil {
+			return nil, err
+		}
+		return nil, r.leaveNCCL()
 	case launch.KindCheck, launch.KindBatch:
 		k.parent.spin = r.spinFor(childSpin)
 		reply, err := r.handle(ctx, c)

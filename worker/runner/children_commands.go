@@ -134,6 +134,11 @@ func (r *runner) prepareInChildren(cs *children, b launch.CaseBody) (any, error)
 		b.Addrs, b.Machines, cs.hasAddrs = r.addrs, r.machines, true
 	}
 	if key := ncclKey(b); key != r.nccl.key {
+		if r.nccl.key != "" { // memory is free only when the last peer has unmapped it, which must not fall into the next join's cost
+			if _, err := askChildren[struct{}](r, cs.all, kindLeave, nil); err != nil {
+				return nil, err
+			}
+		}
 		r.nccl.key = key
 		if err := r.nccl.log.markJoin(); err != nil {
 			return nil, err
@@ -220,6 +225,7 @@ func (r *runner) reportCountersWithChildren() (any, error) {
 	}
 	all.Effective = replies[0].Effective // it names the library
 	maps.Copy(all.Effective, r.nccl.log.effectiveSettings())
+	all.Cost = r.worstCost(func(k *rank) *record.Cost { return replies[k.global-r.first].Cost })
 	all.Sockets = r.nccl.log.socketInterfaces(r.root, all.Effective)
 	all.Sockets.Narrowed = r.narrowedRate(all.Sockets.Names)
 	for _, one := range replies {

@@ -120,7 +120,7 @@ func (r *runner) reportCounters() (reply launch.PortsReply, err error) {
 	reply.LinkBytes, reply.StagedBytes = traffic.Bytes, traffic.Staged
 	reply.Effective = r.gpuLaunchMode()
 	if r.onNCCL.Load() && r.children.Load() == nil {
-		reply.Effective = r.ncclEffective()
+		reply.Effective, reply.Cost = r.ncclEffective(), r.worstCost((*rank).reportCost)
 		reply.Sockets = r.nccl.log.socketInterfaces(r.root, reply.Effective)
 		reply.Sockets.Narrowed = r.narrowedRate(reply.Sockets.Names)
 	}

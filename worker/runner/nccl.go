@@ -119,6 +119,8 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 		}
 		device, cpus := k.gpuCtx.Device, k.place.CPUs
 		k.arrived.Add(1)
+		k.cost = k.newCostMeter()
+		endJoin := k.cost.beginJoin()
 		comm, err := nccl.Join(ctx, len(c.groups[k.group]), nccl.ID(id), k.me, use, func() error {
 			collectives.Spread(r.cpus, cpus...) // NCCL's threads inherit this affinity
 			return device.Current()
@@ -126,6 +128,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 		if err == nil {
 			k.finished.Add(1)
 			k.comm.Store(comm)
+			endJoin()
 		}
 		err = k.ncclError(r.abort, err)
 		if err != nil {
@@ -180,6 +183,7 @@ func (k *rank) queueNCCL(c *activeCase, abort *collectives.Abort, b collectives.
 	if comm == nil {
 		return k.ncclError(abort, nccl.ErrGone)
 	}
+	k.cost.beginCollective()
 	own := c.inGroup(k.group)
 	call := own.ncclCall(b)
 	if n > 1 {

@@ -35,6 +35,7 @@ type rank struct {
 	end    *streamEnd                // nil unless it has a peer in pair tests
 	gpuCtx *gpu.RankContext          // nil until a case uses GPU memory
 	comm   atomic.Pointer[nccl.Comm] // set while cases run on NCCL
+	cost   costMeter                 // of comm
 	// registered holds the functions that deregister its buffers from NCCL.
 	registered []func() error
 	gpuLink    *gpu.Link // to ranks without peer access; runs over link or queue pairs
@@ -158,6 +159,7 @@ func (k *rank) wait(c *activeCase, abort *collectives.Abort) error {
 	err := k.awaitNCCL(abort, k.gpuCtx.Done)
 	if err == nil {
 		k.finished.Store(k.arrived.Load())
+		k.cost.endCollective()
 	}
 	return err
 }

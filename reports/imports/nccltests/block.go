@@ -5,6 +5,7 @@ import (
 
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
+	"busbw/reports/record"
 )
 
 // block is the output of one run, or of several runs whose lines a launcher interleaved.
@@ -23,6 +24,7 @@ type block struct {
 	busbwHeader   []string // engine, algorithm, scope, link and mode, if busbw wrote the text
 	validations   []validation
 	averages      []average
+	memory        *record.MemoryUse // of -M 1
 	rows          []row
 	truncated     bool   // a row was truncated or left out
 	skippedRows   int    // rows that could not be parsed

@@ -144,7 +144,7 @@ func TrimUnknownPrefix(t []byte) []byte {
 	}
 	rest := bytes.TrimLeft(t[i+1:], " \t")
 	for _, begin := range [...]string{"Out of bounds", "Avg bus", "Rank ", "nThread", "Using devices", "Collective test",
-		"nccl-tests version", "size ", "bytes "} {
+		"GPU memory usage", "nccl-tests version", "size ", "bytes "} {
 		if bytes.HasPrefix(rest, []byte(begin)) {
 			return t[i:]
 		}
@@ -205,7 +205,7 @@ func (s *Reader) parseRow(t []byte) {
 
 // parseHeading handles the lines above and below a table, and reports whether t was one.
 func (s *Reader) parseHeading(t []byte) bool {
-	return s.parseSetup(t) || s.parseSummary(t) || s.parseNotice(t) || s.parseVersion(t) || s.parseCommandLine(t)
+	return s.parseSetup(t) || s.parseSummary(t) || s.parseMemory(t) || s.parseNotice(t) || s.parseVersion(t) || s.parseCommandLine(t)
 }
 
 // parseSetup handles the banner and the device list.

@@ -165,7 +165,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 		Time: s.began, Run: w.Run, Op: w.Op, Engine: record.NCCLEngine, Memory: "cuda",
 		Source: record.ImportedSource + w.Tool, Mode: record.Pipelined, Aggregate: 1,
 		Ranks: w.Ranks[0], Nodes: len(w.Hosts), Groups: w.Groups, Hosts: w.Hosts,
-		Config: map[string]string{},
+		Config: map[string]string{}, Cost: record.Cost{Memory: blk.memory},
 	}
 	effective := s.NCCL.Surroundings()
 	maps.Copy(effective, s.NCCL.Paths())

@@ -130,6 +130,7 @@ CUresult cuDeviceGetAttribute(int *v, int attr, CUdevice d) {
   int cc = fake_env("FAKECUDA_CC", 90);
   switch (attr) {
   case CU_ATTR_SMS: *v = 4; break;
+  case CU_ATTR_INTEGRATED: *v = fake_env("FAKECUDA_INTEGRATED", 0); break;
   case CU_ATTR_UNIFIED_ADDRESSING: *v = 1; break;
   case CU_ATTR_CC_MAJOR: *v = cc / 10; break;
   case CU_ATTR_CC_MINOR: *v = cc % 10; break;

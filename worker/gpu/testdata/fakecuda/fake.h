@@ -4,6 +4,7 @@
 // "cuda.h" in comments is NVIDIA's, of CUDA 12.9, at the function in question; "guide" is the CUDA C++ Programming Guide.
 //
 //   FAKECUDA_DEVICES=2  FAKECUDA_CC=90  FAKECUDA_DRIVER=12080  FAKECUDA_MEM=256 (MiB a device)
+//   FAKECUDA_INTEGRATED=1: the devices report that their memory is the host's
 //   FAKECUDA_OCCUPIED=200: another process holds so many MiB of each device
 //   FAKECUDA_NAME=product  FAKECUDA_PCI=0000:19:00.0,… (of each device)
 //   FAKECUDA_GBPS=3000: by the device's clock every copy takes as long as at this rate, however busy this machine is
@@ -120,6 +121,7 @@ extern pthread_mutex_t fake_lock;
 const char *fake_text(const char *name); // of the environment, else of fakecuda.conf beside the library; NULL: not set
 int fake_env(const char *name, int otherwise);
 CUresult fake_enter(const char *function);
+extern _Atomic u64 fake_taken[DEVICES]; // by device: bytes that a fake runtime has allocated
 extern u64 fake_bytes;         // of a device
 void fake_reserve(void);       // the addresses of all devices
 void fake_drop_all(int dev);   // its allocations; fake_lock is held

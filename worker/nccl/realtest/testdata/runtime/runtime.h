@@ -13,6 +13,7 @@
 //   REALNCCL_CROSSOVER=bytes   an AllReduce takes 100 ms with LL above this size, and with other protocols up to it; else 20 ms
 //   REALNCCL_WINNER=name       an AllReduce takes 100 ms unless its logged choice has this name
 //   REALNCCL_CALLS=1           the trace also gets GPU 0's calls of NCCL
+//   REALNCCL_MEMORY=1          cuMemCreate lowers a GPU's free memory for good, and the trace gets create:GPU:bytes
 //   REALNCCL_PAYLOAD=whole     copy-engine collectives move data; with "short", each copy loses its last 4 bytes
 #include "../../../../gpu/testdata/fakecuda/fake.h"
 

@@ -7,7 +7,7 @@ import (
 
 // The baseline has 16 channels, the first variant 32 and the second 8.
 func TestAdviceStatesItsChannels(t *testing.T) {
-	const cost = "uses 32 channels at 101 B, where the baseline uses 16"
+	const cost = "32 instead of 16 channels at 101 B"
 	for name, c := range map[string]struct {
 		wide, lean    float64 // changes of speed
 		noisy, unsafe bool    // the second variant
@@ -30,9 +30,9 @@ func TestAdviceStatesItsChannels(t *testing.T) {
 			sweep.One = []Choice{{Setting: 1}}
 		}
 		sweep.Advise(make([]Trial, 3))
-		note := sweep.Conclude().Note
+		note := sweep.Conclude().Cost
 		if !strings.Contains(note, c.want) || strings.Contains(note, cost) != (c.wide > 0) ||
-			strings.Contains(note, "instead") != strings.Contains(c.want, "instead") {
+			strings.Contains(note, "8 instead") != strings.Contains(c.want, "8 instead") {
 			t.Errorf("%s: %q, expected %q", name, note, c.want)
 		}
 	}
