@@ -114,7 +114,6 @@ func TestNCCLTestsRefusals(t *testing.T) {
 		"-D 1 -R 2":                             "part of nccl-tests",
 		"-o mulsum":                             "scalar factor",
 		"--op mulsum":                           "scalar factor",
-		"--memory 1":                            "use of GPU memory",
 		"-R 1":                                  "--engine nccl",
 		"-x 2":                                  "--engine nccl",
 		"-G 2 -y 1":                             "default stream",

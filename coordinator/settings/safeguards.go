@@ -21,7 +21,7 @@ var safeguards = []safeguard{
 	{turnsOff("NCCL_LAUNCH_RACE_FATAL"), "NCCL_LAUNCH_RACE_FATAL=0 is safe only if the job's threads never race to launch on one GPU"},
 	{turnsOn("NCCL_CHECKS_DISABLE"), "NCCL_CHECKS_DISABLE=1 is safe only if the job never passes an invalid argument to a collective"},
 	{turnsOn("NCCL_LEGACY_CUDA_REGISTER"), "NCCL_LEGACY_CUDA_REGISTER=1 can hang a job that registers buffers from cudaMalloc"},
-	{turnsOn("NCCL_MULTI_RANK_GPU_ENABLE"), "NCCL_MULTI_RANK_GPU_ENABLE=1 hangs a job if a GPU lacks the SMs or the memory for all its ranks"},
+	{turnsOn("NCCL_MULTI_RANK_GPU_ENABLE"), "NCCL_MULTI_RANK_GPU_ENABLE=1 hangs a job if a GPU lacks SMs or memory for all its ranks"},
 }
 
 func turnsOn(name string) func(Variant) bool  { return switches(name, true) }

@@ -33,7 +33,7 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	case Confirmed:
 		c.Verdict, c.Advice, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
 		if a.Setting == 0 {
-			c.Next = "copy the plugin and the tuner file to every node, and " + c.Next
+			c.Next = "copy both files to every node, and add the shell lines to your job"
 		}
 	case Refuted:
 		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)

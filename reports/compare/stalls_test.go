@@ -38,7 +38,8 @@ func TestTheGateJudgesMeans(t *testing.T) {
 		variant := recordtest.Modify(launchesAt("b", 8, steadily(6, 10/c.median)...), stallingTo(c.mean/c.median))
 		got := mustCompare(t, []Side{{"a", launchesAt("a", 8, steadily(6, 10)...)}, {"b", variant}}, CompareOptions{Margin: 0.02})
 		cell, gate := got.Rows[0].Cells[1], ApplyGate(got, 0.05)
-		if !isAbout(cell.Change, 1/c.median-1) || cell.MeanLoss.isStall() != c.stalls || c.stalls && !isAbout(&cell.MeanLoss.Change, 1/c.mean-1) {
+		if !isAbout(cell.Change, 1/c.median-1) || cell.MeanLoss.isStall() != c.stalls ||
+			c.stalls && !isAbout(&cell.MeanLoss.Change, 1/c.mean-1) {
 			t.Errorf("%s: change %g, mean loss %+v", name, *cell.Change, cell.MeanLoss)
 		}
 		if gate.Conclusion.Failed() != c.fails || strings.Contains(gate.Conclusion.Behind, "stalls") != c.stalls {
