@@ -46,7 +46,8 @@ func (f *runFlags) applyOutputFlags(fl *pflag.FlagSet) error {
 }
 
 func (f *runFlags) outputOptions() render.NCCLTestsOptions {
-	o := render.NCCLTestsOptions{EachCycle: f.cycles > 1, Timestamps: f.timestamps != 0, PerIteration: f.perIter, Memory: f.memoryReport != 0}
+	o := render.NCCLTestsOptions{EachCycle: f.cycles > 1, Timestamps: f.timestamps != 0, PerIteration: f.perIter,
+		Memory: f.memoryReport != 0}
 	if f.perIter {
 		o.Skip = f.perIterSkip
 	}

@@ -52,17 +52,20 @@ func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 	if i := slices.IndexFunc(of, func(rs []record.Result) bool { return len(rs) > 0 }); i >= 0 {
 		row = emptyRow(&of[i][0], apart)
 	}
-	ranks := -1
+	ranks, hasMedians := -1, false
 	for _, rs := range of {
 		for i := range rs {
 			r := &rs[i]
 			row.byBusbw = row.byBusbw || ranks >= 0 && ranks != r.Ranks || averageOnly(r)
+			hasMedians = hasMedians || len(r.Seconds) > 1 && r.Average == ""
 			ranks = r.Ranks
 		}
 	}
 	for _, rs := range of {
 		cell := newCell(rs, row.byBusbw, o)
-		cell.means = newMeansCell(rs, row.byBusbw)
+		if hasMedians { // or the means would only repeat the tests
+			cell.means = newMeansCell(rs, row.byBusbw)
+		}
 		row.Cells = append(row.Cells, cell)
 	}
 	return row
