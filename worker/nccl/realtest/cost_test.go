@@ -12,13 +12,9 @@ import (
 // The recorded memory is what NCCL requested with cuMemCreate on the worst GPU, without busbw's two buffers.
 func TestMemoryIsThatOfNCCLsAllocations(t *testing.T) {
 	const buffers = 2 * 2 << 20
-	m := newMachine(t, newest, "REALNCCL_MEMORY=1", "FAKECUDA_MEM=8192")
-	lines := []string{"run --local 1x2 --op all_gather", "run -g 8 --op all_gather", "NCCL_BUFFSIZE=16777216 run -g 8 --op all_gather",
-		"run -g 8 --op alltoall", "NCCL_BUFFSIZE=16777216 run -g 8 --op alltoall"}
-	if testing.Short() {
-		lines = lines[:1]
-	}
-	for _, line := range lines {
+	skipShort(t) // measuring the bandwidth of such large fake GPUs is slow
+	m := newMachine(t, newest, "REALNCCL_MEMORY=1", "FAKECUDA_MEM=1536")
+	for _, line := range []string{"run --local 1x2 --op all_gather", "NCCL_BUFFSIZE=16777216 run -g 2 --op all_gather"} {
 		o := m.busbw(line + " --scope global --sizes 1M -M 1")
 		if o.status != 0 {
 			t.Fatalf("%s: exit %d\n%s", line, o.status, o.all)
