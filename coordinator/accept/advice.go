@@ -43,6 +43,9 @@ func (in *Input) conclude(r *Report) {
 	if in.OwnError != "" {
 		a = in.withOwnError(a, r, retest)
 	}
+	if in.HungInNode && a.remedy != record.SuspectP2P { // another step comes first
+		a.note = strings.TrimPrefix(a.note+"; for the hang, "+record.SuspectP2P, "; ")
+	}
 	if r.OK() && in.isRetest() {
 		command, note := in.deliveryAdvice()
 		a.command, a.note = command, strings.TrimPrefix(a.note+"; "+note, "; ")

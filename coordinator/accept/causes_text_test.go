@@ -166,8 +166,8 @@ func TestCauseOfADeviceHasItsDiagnosis(t *testing.T) {
 		test: &judgedDevice{finding: p.finding}}
 	c := new(Input).causes([]*fault{{root: p}})[0]
 	cause, confidence, evidence := c.likelyCause()
-	expectValues(t, "[14 45 112] true [112] medium 2", statedNumbers(c.Text), c.Remedy == slowDeviceRemedy, statedNumbers(cause),
-		confidence, len(evidence))
+	expectValues(t, "[14 45 112] true [112] medium 2", statedNumbers(c.Text), c.Remedy == p.diagnosis.deviceRemedy(),
+		statedNumbers(cause), confidence, len(evidence))
 }
 
 func TestSymptomsAreCountedByID(t *testing.T) {

@@ -27,7 +27,15 @@ var deviceTests = []struct{ op, id, name string }{
 	{record.GPUToGPU, findingid.GPUPeerCopy, "copies between GPUs"},
 }
 
-const deviceRemedy = "check the device's PCIe link (speed, width, sharing), payload size, IOMMU and NUMA node; this test uses no cable"
+const deviceRemedy = "check the device's PCIe link (speed, width, sharing), payload size and NUMA node; this test uses no cable"
+
+// deviceSettings names the settings that can slow a device, except what the checks of its node have ruled out.
+func deviceSettings(s conclusion.PeerSettings) string {
+	if s.IOMMUOff {
+		return "payload size and NUMA node"
+	}
+	return "payload size, IOMMU and NUMA node"
+}
 
 func isDeviceTest(id string) bool { return findingid.Of(id).Role == findingid.DeviceTest }
 

@@ -47,7 +47,7 @@ type diagnosis struct {
 	collective        *slowCollective  // the evidence about a collective whose parts are not slow
 	onNCCL            ncclRates        // of a node that is slower than its peers
 
-	peerSettings conclusion.PeerSettings // of a culprit's node
+	peerSettings conclusion.PeerSettings // of the node of a culprit or device
 
 	cause      reason
 	confidence string
@@ -210,7 +210,7 @@ func (in *Input) mayLackQueuePairs() bool {
 // diagnoseDevice returns the diagnosis of a device that did not pass its own test, or nil if it is hardly slow.
 func (in *Input) diagnoseDevice(test *judgedDevice, checks []record.Finding, slowAlike int) *diagnosis {
 	d := &diagnosis{rule: slowDevice, test: test, gbps: test.gbps, healthyGBps: in.expectedGBps(test), checks: checks}
-	d.slowAlike = slowAlike
+	d.slowAlike, d.peerSettings = slowAlike, in.index().peerSettings[test.finding.Node]
 	switch {
 	case test.finding.State == record.ByDesign:
 		return nil

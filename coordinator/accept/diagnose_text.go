@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
@@ -25,11 +26,14 @@ const (
 	slotRemedy     = "reseat the card or move it to a full-speed slot; check the bifurcation and link speed in the BIOS"
 	commonRemedy   = "compare settings, firmware and slots with a cluster that reaches the limit; " +
 		"check that the profile matches this hardware"
-	lanesRemedy      = "count the NICs in use; compare the lanes of the port and slot with a healthy node's"
-	lanesDown        = " of the typical bandwidth: lanes of a port or slot are down, or some NICs are unused"
-	slowDeviceRemedy = "check the speed and width of the device's PCIe link and its upstream bridges, under load; " +
-		"then the payload size, IOMMU and NUMA node; then swap the card with one from a healthy node"
+	lanesRemedy = "count the NICs in use; compare the lanes of the port and slot with a healthy node's"
+	lanesDown   = " of the typical bandwidth: lanes of a port or slot are down, or some NICs are unused"
 )
+
+func slowDeviceRemedy(s conclusion.PeerSettings) string {
+	return "check the speed and width of the device's PCIe link and its upstream bridges, under load; " +
+		"then the " + deviceSettings(s) + "; then swap the card with one from a healthy node"
+}
 
 // text returns the cause in words, and its remedy.
 func (d *diagnosis) text() (cause, remedy string) {
@@ -54,7 +58,7 @@ func (d *diagnosis) text() (cause, remedy string) {
 		}
 		return "probably the PCIe slot: " + d.slotsText(), d.deviceRemedy()
 	case tuning:
-		return findingid.Of(d.check.ID).Nature.Tuning, cmp.Or(d.check.Remedy, slowDeviceRemedy)
+		return findingid.Of(d.check.ID).Nature.Tuning, cmp.Or(d.check.Remedy, slowDeviceRemedy(d.peerSettings))
 	case insideNode:
 		if d.culprit != nil {
 			return "the device, its slot or its path to memory: the port is slow in loopback too", d.deviceRemedy()
@@ -145,10 +149,10 @@ func (d *diagnosis) slotsText() string {
 
 func (d *diagnosis) deviceRemedy() string {
 	if d.slowAlike == 0 {
-		return slowDeviceRemedy
+		return slowDeviceRemedy(d.peerSettings)
 	}
 	return fmt.Sprintf("all %d devices of this type are slow, so check what they have in common: "+
-		"BIOS settings, PCIe speed and width under load, payload size and IOMMU", d.slowAlike)
+		"BIOS settings, PCIe speed and width under load, %s", d.slowAlike, deviceSettings(d.peerSettings))
 }
 
 // measured states the measurement that was slow.

@@ -52,8 +52,9 @@ func TestRemedyOfAGuessedSlot(t *testing.T) {
 		return text
 	}
 	port, slow := new(culpritAt14(pairs.Port, "a")), &judgedDevice{gbps: 14, finding: failureAt("a", findingid.NICLoopback)}
-	expectThat(t, "only a device that is slow by itself is swapped", "true true false", remedy(diagnosis{}) == slowDeviceRemedy,
-		remedy(diagnosis{culprit: port, test: slow}) == slowDeviceRemedy, remedy(diagnosis{culprit: port}) == slowDeviceRemedy)
+	swap := slowDeviceRemedy(conclusion.PeerSettings{})
+	expectThat(t, "only a device that is slow by itself is swapped", "true true false", remedy(diagnosis{}) == swap,
+		remedy(diagnosis{culprit: port, test: slow}) == swap, remedy(diagnosis{culprit: port}) == swap)
 	expectThat(t, "all devices are slow", "[16]", statedNumbers(remedy(diagnosis{slowAlike: 16})))
 }
 
@@ -119,4 +120,19 @@ func TestPartOfADiagnosis(t *testing.T) {
 	err := WriteDiagnoses(&b, []Diagnosis{{Node: "1", Subject: "2", Cause: "3", Sure: "4", Because: []string{"5"},
 		Not: []string{"6"}, Do: "7"}})
 	expectThat(t, "every field is printed", "[1 2 3 4 5 6 7] <nil>", statedNumbers(b.String()), err)
+}
+
+func TestASlowDeviceSuspectsOnlyAnIOMMUThatMayBeOn(t *testing.T) {
+	for _, check := range []record.Verdict{record.Pass, record.Unknown, record.Warn} {
+		in := &Input{Results: loopbacksAt(50, 11, 48, 48, 48)}
+		in.Findings = []record.Finding{{ID: findingid.PCIeIOMMU, Node: in.Results[0].Hosts[0], Verdict: check},
+			{ID: findingid.PCIeIOMMU, Node: "another", Verdict: record.Warn}}
+		slow := &in.index().devices[0]
+		for _, slowAlike := range []int{0, 4} {
+			_, remedy := in.diagnoseDevice(slow, nil, slowAlike).text()
+			if strings.Contains(remedy+slow.finding.Remedy, "IOMMU") != (check != record.Pass) {
+				t.Errorf("the check is %s: %q and %q", check, remedy, slow.finding.Remedy)
+			}
+		}
+	}
 }

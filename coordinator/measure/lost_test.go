@@ -116,20 +116,25 @@ func TestOnlyAFailureOnNCCLPointsToNCCL(t *testing.T) {
 }
 
 func TestHangWithinANodeHasTheHintOfRun(t *testing.T) {
-	for _, nodes := range []int{1, 6} {
-		simulate(t, fmt.Sprint(nodes), func(t *testing.T) {
-			sim, o := gpuAcceptance(t, nodes, 2, "")
+	for _, size := range []struct{ nodes, hung int }{{1, 1}, {6, 1}, {2, 2}, {6, 6}} {
+		simulate(t, fmt.Sprint(size), func(t *testing.T) {
+			sim, o := gpuAcceptance(t, size.nodes, 2, "")
 			sim.Fail = func(c simcluster.Command) error {
 				if c.Kind != launch.KindBatch || c.Case.NCCL == nil {
 					return nil
 				}
-				err := crash(0)(c)
+				var err error
+				for node := 0; node < size.hung && err == nil; node++ {
+					err = crash(node)(c)
+				}
 				if f, ok := errors.AsType[*launch.Failure](err); ok {
 					f.TimedOut = true
 				}
 				return err
 			}
-			if got := mustAccept(t, sim, o); !strings.Contains(got.Conclusion.Next, record.SuspectP2P) {
+			got := mustAccept(t, sim, o)
+			screen := strings.Join(strings.Fields(screenOf(t, got.Report)), " ")
+			if !strings.Contains(got.Conclusion.Next, record.SuspectP2P) || strings.Count(screen, record.SuspectP2P) != 1 {
 				t.Error(screenOf(t, got.Report))
 			}
 		})

@@ -238,7 +238,7 @@ func (l *launcher) measureLaunch(
 					continue
 				}
 				res, err := b.Measure(ctx, c)
-				err = markHang(&res, err)
+				err = withHangHint(markHang(&res, err))
 				hopeless := w.unproven && len(got) == 0 && isHang(err)
 				mayGoOn := c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures && !hopeless
 				lost = err != nil && mayGoOn && !l.lostWorker(ctx, err)
