@@ -109,6 +109,7 @@ type importer struct {
 	unshown  []record.Result // those of them that the conclusion needs
 	ends     imports.Ends
 	findings []record.Finding
+	unlisted unlistedChecks
 	unread   error // about the first table of which no row could be read
 	empty    int   // the number of files with nothing to import
 }
@@ -141,7 +142,7 @@ func (im *importer) read(name string) error {
 	if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
 		im.empty++
 	} else if !text.Own {
-		text.AddChecks(log.Problems())
+		im.unlisted.check(name, text, &log)
 	}
 	head := im.out
 	if im.format != fmtutil.TableFormat {
@@ -176,7 +177,10 @@ func (im *importer) show(files []string, output string) error {
 	verdict.MarkEnd(&end, im.unread)
 	if im.profile == nil {
 		verdict.AddExpectation(&end, loaded.Results, files)
+	} else if !limits.JudgedAny() {
+		verdict.AdviseLargerSizes(&end, loaded.Results)
 	}
+	im.unlisted.addNote(&end)
 	attached := conclusion.Attachments{Findings: attachedLimits(limits, format)}
 	isReport := render.ShowsAttachments(format) && !isTerminalFormat(format)
 	if isReport {

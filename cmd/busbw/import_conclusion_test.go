@@ -97,6 +97,9 @@ func TestLogResultsAndCheckNameTheSameHost(t *testing.T) {
 func TestPlainImportHasAnExpectationAndAStep(t *testing.T) {
 	const shm, staged = "via SHM/direct/direct", "via NET/IB/0"
 	const noP2P = shm + "|NCCL_P2P_DISABLE set by environment to 1."
+	const oneRank = "#  Rank 0 Group 0 Pid 1 on n0 device 0 [0x01] " + loggedH100 +
+		"\n33554432 8388608 float sum -1 19.56 1715.44 0.00 0 19.56 1715.44 0.00 0\n# Out of bounds values : 0 OK\n# Avg bus bandwidth : 0\n"
+	excerpt, _, _ := strings.Cut(allReduceLog(loggedH100, 100, ""), "# Out of bounds")
 	for name, c := range map[string]struct{ log, expected, next string }{
 		"just normal":               {allReduceLog(loggedH100, 346, ""), "at least 345 GB/s", ""},
 		"just too slow":             {allReduceLog(loggedH100, 344, ""), "on n0", "busbw check"},
@@ -108,6 +111,11 @@ func TestPlainImportHasAnExpectationAndAStep(t *testing.T) {
 		"cards without peer access": {allReduceLog(loggedGeForce, 7, shm), "unknown", "busbw check"},
 		"a board on host memory":    {allReduceLog(loggedH100, 7, shm), "98 %", "NVLink"},
 		"staged":                    {allReduceLog(loggedH100, 7, staged, staged), "depends", "nvidia_peermem"},
+		"staged sends":              {allReduceLog(loggedH100, 7, staged+"/Shared", staged+"/Shared"), "depends", "nvidia_peermem"},
+		"some staged sends":         {allReduceLog(loggedH100, 7, staged+"/Shared|"+staged+"/GDRDMA", ""), "depends", "--network"},
+		"an excerpt":                {excerpt, "on n0", "busbw check"},
+		"one rank":                  {oneRank, "one rank", "-g 2"},
+		"only an average":           {"# Avg bus bandwidth : 24.2\n", "", "whole output"},
 		"staged by design":          {allReduceLog(loggedGeForce, 7, staged, staged), "depends", "--network"},
 		"no NIC is needed":          {allReduceLog(loggedH100, 480, "NET/IB : GPU Direct RDMA Disabled for HCA 0 'mlx5_0'"), "normal", ""},
 		"a failed check":            {"$ ulimit -l\n64\n" + allReduceLog(loggedH100, 30, "", ""), "depends", "memlock"},
@@ -135,5 +143,41 @@ func TestAHangWithoutPeerAccessSuspectsNoACS(t *testing.T) {
 	log, _, _ := strings.Cut(allReduceLog(loggedA6000, 7, "NCCL_P2P_DISABLE set by environment to 1."), "\n8589934592")
 	if next := importedRows(t, writeLog(t, log+"\n"), "", nil, errFound)["next"]; next == "" || strings.Contains(next, "ACS") {
 		t.Errorf("next is %q", next)
+	}
+}
+
+func TestWrongDataHasAStepAfterTheLaunchersError(t *testing.T) {
+	for log, want := range map[string]string{
+		allReduceLog(loggedH100, 300, ""):     "busbw selftest",
+		allReduceLog(loggedH100, 300, "", ""): "within one node",
+	} {
+		log = strings.Replace(log, " 0\n# Out of bounds values : 0 OK", " 512\n# Out of bounds values : 1 FAILED", 1)
+		log += "srun: error: n0: tasks 0-7: Exited with exit code 1\n"
+		if rows := importedRows(t, writeLog(t, log), "", nil, errFound); !strings.Contains(rows["next"], want) {
+			t.Errorf("%q, expected %q", rows, want)
+		}
+	}
+}
+
+func TestSizesBelowAllLimitsHaveAStep(t *testing.T) {
+	if rows := importedRows(t, writeLog(t, logPassed), "", profile.NewAuto(), nil); !strings.Contains(rows["next"], "-e 8G") {
+		t.Errorf("%q", rows)
+	}
+}
+
+func TestImportSaysWhatOnlyCheckShows(t *testing.T) {
+	xids := func(n int) (text string) {
+		for gpu := range n {
+			text += fmt.Sprintf("[ 12.5] NVRM: Xid (PCI:0000:%02x:00): 79, pid=1, GPU has fallen off the bus.\n", 16+gpu)
+		}
+		return text
+	}
+	long := strings.Repeat(strings.Repeat(".", 1023)+"\n", capture.MaxBenchmarkBytes>>10)
+	for want, rest := range map[string]string{"": xids(8), "3 more findings": xids(11), "over 4 MiB": long} {
+		file := writeLog(t, allReduceLog(loggedH100, 480, "")+rest)
+		note := importedRows(t, file, "", nil, nil)["note"]
+		if !strings.Contains(note, want) || strings.HasSuffix(note, "busbw check --from "+file) != (want != "") {
+			t.Errorf("the note is %q, expected %q", note, want)
+		}
 	}
 }

@@ -32,7 +32,8 @@ type expectation struct {
 type standing int
 
 const (
-	tooSmall standing = iota + 1
+	oneRank standing = iota + 1
+	tooSmall
 	reached
 	undecided
 	missed
@@ -45,7 +46,7 @@ func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []s
 		return
 	}
 	tests := sliceutil.Filter(results, func(r record.Result) bool {
-		isCollective := usesNCCL(&r) && r.Ranks != 1 && len(r.Seconds) > 0
+		isCollective := usesNCCL(&r) && len(r.Seconds) > 0
 		return r.IsImported() && r.Error == "" && r.Bytes > 0 && (isCollective || isPortTest(&r))
 	})
 	type setup struct {
@@ -60,7 +61,22 @@ func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []s
 			first = e
 		}
 	}
+	if c.Next == conclusion.NextWholeLog && first.standing >= undecided { // an excerpt with large sizes is enough to go on
+		c.Next = ""
+	}
 	c.Expected, c.Next = first.text, cmp.Or(c.Next, first.next)
+}
+
+// AdviseLargerSizes gives a next step to logs of NCCL that no limit has judged, if they end below the sizes that have limits.
+func AdviseLargerSizes(c *conclusion.Conclusion, results []record.Result) {
+	const minLimitBytes = 1 << 30 // of the shares in built-in profiles
+	isSmall := func(r record.Result) bool {
+		return r.IsImported() && usesNCCL(&r) && r.Ranks != 1 && r.Bytes < minLimitBytes
+	}
+	hasStep := c.Next != "" && c.Next != conclusion.NextWholeLog
+	if c.OK() && !hasStep && len(results) > 0 && sliceutil.All(results, isSmall) {
+		c.Next = nextLargerSizes
+	}
 }
 
 func isPortTest(r *record.Result) bool {
@@ -77,6 +93,9 @@ func expect(results []record.Result, files []string) expectation {
 			next = importAgain("--network 1xGBPS", files) // only that test has a limit
 		}
 		return expectation{"depends on the rate of the port, which the log does not show (50 GB/s is 400 Gb/s)", next, undecided}
+	case r.Ranks == 1:
+		return expectation{"no bandwidth: one rank moves no data between GPUs",
+			"measure two or more GPUs (-g 2, or several ranks of a build with MPI=1), and import that log", oneRank}
 	case r.Bytes < minBandwidthBytes:
 		return expectation{"unknown: sizes up to " + r.SizeText() + " show latency, not bandwidth", nextLargerSizes, tooSmall}
 	case r.Nodes == 1 && r.GPUModelName() != "":

@@ -41,6 +41,8 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		}
 	}
 	switch {
+	case slices.ContainsFunc(c.Rows, hasWrongData):
+		out.Next = "find the cause of the wrong data before you compare speeds: busbw selftest validates each layer"
 	case few:
 		out.Next = c.repeatAdvice()
 	case noisy || notes != nil:
@@ -62,6 +64,10 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	}
 	out.Note = strings.Join(notes, "; ")
 	return out
+}
+
+func hasWrongData(r Row) bool {
+	return slices.ContainsFunc(r.Cells, func(x Cell) bool { return x.Verdict == Wrong })
 }
 
 // failuresText names the sides that have cases without a result or ended early, each with its first error.

@@ -222,6 +222,7 @@ func TestKnownConclusionsOfComparisons(t *testing.T) {
 		"one variant is noisy":   {[][]Cell{{noisyCell(0.3)}, {same}}, "unknown - 14 -"},
 		"noise beside a gain":    {[][]Cell{{gain, noisyCell(0.3)}}, "pass - 14 1 2 30"},
 		"the first invalid size": {[][]Cell{{same, {Verdict: Wrong}, {Verdict: Beyond}}}, "fail 102 - -"},
+		"wrong data comes first": {[][]Cell{{{Verdict: Wrong}}, {judgedCell(TooFew, 0.1)}}, "fail 101 - -"},
 		"invalid and noisy":      {[][]Cell{{{Verdict: Beyond}, noisyCell(0.3)}}, "fail 101 14 -"},
 	} {
 		all := comparisonOf(c.variants...)

@@ -50,7 +50,7 @@ func TestFromResults(t *testing.T) {
 		{"wrong", []record.Result{intra, wrong}, record.Fail, []string{"FAILED: wrong data in 1 of 2 results, first in all_reduce 4 MiB cross tree",
 			"all_reduce 4 MiB: intra 4.00 GB/s", "run again with --scope intra, then with --scope cross, to find where data goes wrong"}},
 		{"wrong in another tool's log", []record.Result{others}, record.Fail, []string{"FAILED: wrong data in 1 of 1 result, first in all_reduce 4 MiB cross tree",
-			"measure again on one node, then between nodes, to find where data goes wrong"}},
+			"measure again within one node, then between nodes, to find where data goes wrong"}},
 	} {
 		got := FromResults(c.results)
 		var rows []string
@@ -183,5 +183,24 @@ func TestAFailureGetsItsReason(t *testing.T) {
 		if c.Verdict != record.Fail || numbersIn(c.Nodes) != "1" {
 			t.Errorf("%+v", c)
 		}
+	}
+}
+
+func TestTheLimitOfSeveralLogsIsThatOfTheSlowestAllReduce(t *testing.T) {
+	logged := func(run, op string, seconds float64) record.Result {
+		r := recordtest.Sample(record.GlobalScope, "", 16, 1e9, seconds)
+		r.Source, r.Run, r.Op, r.Nodes, r.Groups, r.Seconds = "imported: nccl-tests", run, op, 2, 1, []float64{seconds}
+		r.Limit = &record.Limit{Name: record.LineRateLimit, GBps: 750, Rate: 400}
+		return r
+	}
+	sendrecv := logged("c", "sendrecv", 0.05)
+	runs := []record.Result{logged("a", "all_reduce", 0.005), logged("b", "all_reduce", 0.00625), sendrecv}
+	for first := range runs {
+		if got := FromResults(slices.Concat(runs[first:], runs[:first])).Limit; !strings.Contains(got, "all_reduce global (b) reaches 75 %") {
+			t.Errorf("from run %d: %q", first, got)
+		}
+	}
+	if got := FromResults([]record.Result{sendrecv}).Limit; !strings.Contains(got, "only one rank per node") {
+		t.Errorf("sendrecv alone: %q", got)
 	}
 }

@@ -29,6 +29,12 @@ type win struct {
 	algorithm, where string
 }
 
+// A tie is one or more adjacent ranges without a winner.
+type tie struct {
+	sizerange.Span
+	text string
+}
+
 // fasterText names the faster algorithms of each operation that the last run measured with several. It judges the widest scope.
 func fasterText(measurements []record.Measurement) string {
 	own := sliceutil.Filter(sliceutil.Pointers(measurements), func(m *record.Measurement) bool {
@@ -124,13 +130,23 @@ func algorithmCurves(cases [][]*record.Measurement) (curves []*algorithmCurve) {
 // describeCurves returns the winners by size, their crossovers, and the ranges without a winner.
 func describeCurves(curves []*algorithmCurve) string {
 	var wins []win
-	var tied []sizerange.Class
+	var ties []tie
+	followsTie := false
 	for _, class := range sizerange.Classes() {
-		own, measured := winsIn(curves, class)
-		wins = append(wins, own...)
-		if measured && own == nil {
-			tied = append(tied, class)
+		sizes, measured := sizesIn(curves, class)
+		if !measured {
+			continue
 		}
+		own, text := winsIn(curves, class), tieText(curves, class)
+		switch {
+		case own != nil:
+			wins = append(wins, own...)
+		case followsTie && ties[len(ties)-1].text == text:
+			ties[len(ties)-1].To = sizes.To
+		default:
+			ties = append(ties, tie{sizes, text})
+		}
+		followsTie = own == nil
 	}
 	var phrases []string
 	for i, w := range wins {
@@ -143,20 +159,29 @@ func describeCurves(curves []*algorithmCurve) string {
 	if between := crossovers(curves, wins); between != nil {
 		phrases = append(phrases, "crossover "+textfmt.And(between))
 	}
-	for _, classes := range sliceutil.GroupBy(tied, func(class sizerange.Class) string { return tieText(curves, class) }) {
-		phrases = append(phrases, tieText(curves, classes[0])+" for "+textfmt.And(classes)+" messages")
+	for _, same := range sliceutil.GroupBy(ties, func(t tie) string { return t.text }) {
+		phrases = append(phrases, same[0].text+" "+textfmt.And(sliceutil.Map(same, tie.Sizes)))
 	}
 	return strings.Join(phrases, ", ")
 }
 
+// sizesIn returns the sizes of a class that any algorithm ran.
+func sizesIn(curves []*algorithmCurve, class sizerange.Class) (sizes sizerange.Span, measured bool) {
+	for _, c := range curves {
+		if r, ok := sizerange.Find(c.ranges, class); ok {
+			sizes.From, sizes.To = min(cmp.Or(sizes.From, r.From), r.From), max(sizes.To, r.To)
+		}
+	}
+	return sizes, sizes.To > 0
+}
+
 // winsIn returns the winner of a class, if it has one, and then those of its parts.
-func winsIn(curves []*algorithmCurve, class sizerange.Class) (wins []win, measured bool) {
+func winsIn(curves []*algorithmCurve, class sizerange.Class) (wins []win) {
 	var parts []win
 	for _, c := range curves {
-		r, ok := sizerange.Find(c.ranges, class)
-		measured = measured || ok
+		r, _ := sizerange.Find(c.ranges, class)
 		if r.Direction == sizerange.Faster {
-			wins = append(wins, win{r.Span, c.name, fmt.Sprintf("for %s messages", class)})
+			wins = append(wins, win{r.Span, c.name, r.Sizes()})
 		}
 		for _, part := range r.Parts {
 			if part.Direction == sizerange.Faster {
@@ -165,10 +190,10 @@ func winsIn(curves []*algorithmCurve, class sizerange.Class) (wins []win, measur
 		}
 	}
 	if wins != nil && parts != nil {
-		wins[0].where = fmt.Sprintf("for most %s messages", class)
+		wins[0].where = "at most sizes " + wins[0].Sizes()
 	}
 	slices.SortStableFunc(parts, func(a, b win) int { return cmp.Compare(a.From, b.From) })
-	return append(wins, parts...), measured
+	return append(wins, parts...)
 }
 
 // tieText names the algorithms that are not slower in a class that has no winner.

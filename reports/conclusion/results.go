@@ -37,8 +37,12 @@ func Summarize(results []record.Result) Conclusion {
 	if len(measurements) > 0 && !slices.ContainsFunc(measurements, func(m record.Measurement) bool { return !m.LinkTest() }) {
 		return fromLinkTests(measurements)
 	}
-	c := Conclusion{Verdict: record.Pass, inversion: worstInversion(measurements)}
-	c.Note = c.inversion.String()
+	c := Conclusion{Verdict: record.Pass}
+	wrong := record.HasWrongData(results)
+	if !wrong { // tuning can wait
+		c.inversion = worstInversion(measurements)
+		c.Note = c.inversion.String()
+	}
 	c.setValidation(measurements)
 	c.AddUnjudged(GPUGap(results))
 	paths := PathGapsOf(results)
@@ -52,13 +56,14 @@ func Summarize(results []record.Result) Conclusion {
 	}
 	c.AddUnjudged(LoweredSizes(results))
 	all := headlines(measurements)
-	c.Speed, c.Faster = speedOfImports(measurements), fasterText(measurements)
+	c.Speed, c.Limit = describeImports(measurements)
+	c.Faster = fasterText(measurements)
 	var first headline
 	if len(all) > 0 {
 		first = all[0]
-		c.Limit = first.limitText(len(all) > 1)
 		if c.Speed == "" {
 			c.Speed, c.Title = speedOf(all), first.fastest.title()
+			c.Limit = first.limitText(len(all) > 1)
 		}
 	}
 	var slow bool
@@ -74,9 +79,9 @@ func Summarize(results []record.Result) Conclusion {
 
 	// The flags of busbw are of no use for another tool's results.
 	imported := len(results) > 0 && results[len(results)-1].IsImported()
-	switch wrong := record.HasWrongData(results); {
+	switch {
 	case wrong && imported:
-		c.Next = "measure again on one node, then between nodes, to find where data goes wrong"
+		c.Next = NextAfterWrongLog(results)
 	case wrong:
 		c.Next = "run again with --scope intra, then with --scope cross, to find where data goes wrong"
 	case c.Verdict == record.Fail && imported:
@@ -89,6 +94,14 @@ func Summarize(results []record.Result) Conclusion {
 		c.Next = NextNetwork
 	}
 	return c
+}
+
+// NextAfterWrongLog returns the next step after wrong data in another tool's results.
+func NextAfterWrongLog(results []record.Result) string {
+	if slices.ContainsFunc(results, func(r record.Result) bool { return r.Nodes == 1 && r.HasWrongData() }) {
+		return "busbw selftest  # on that node: it finds the layer in which data goes wrong"
+	}
+	return "measure again within one node, then between nodes, to find where data goes wrong"
 }
 
 // LoweredSizes names the sizes that a run has left out because they exceed the memory of its GPUs, or returns "".

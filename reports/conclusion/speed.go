@@ -305,8 +305,7 @@ func (h scopeResults) ratios() []string {
 // limitText compares the first measurement that has a reliable limit with its narrowest link.
 func (h headline) limitText(nameOp bool) string {
 	for _, m := range h.fastest {
-		share, ok := m.Utilization()
-		if !ok || m.RequestedBytes() < latencyBoundBytes {
+		if !showsUtilization(m) {
 			continue
 		}
 		subject := h.fastest.label(m)
@@ -316,13 +315,29 @@ func (h headline) limitText(nameOp bool) string {
 		if nameOp || subject == "" {
 			subject = joinWords(textfmt.SanitizeCell(m.Op), subject)
 		}
-		text := fmt.Sprintf("%s: %s reaches %s", m.CeilingText(), subject, m.Ceiling().ShareText(share))
-		if why := m.WhyAboveRing(); why != "" {
-			text += "; " + why
-		}
-		return text
+		return utilizationText(m, subject)
 	}
 	return ""
+}
+
+// showsUtilization reports whether m has a reliable limit, and is not bound by latency.
+func showsUtilization(m *record.Measurement) bool {
+	_, ok := m.Utilization()
+	return ok && m.RequestedBytes() >= latencyBoundBytes
+}
+
+// utilizationText returns the limit line for m, which subject names.
+func utilizationText(m *record.Measurement, subject string) string {
+	share, _ := m.Utilization()
+	text := fmt.Sprintf("%s: %s reaches %s", m.CeilingText(), subject, m.Ceiling().ShareText(share))
+	if why := m.WhyAboveRing(); why != "" {
+		return text + "; " + why
+	}
+	hasPortsOfSeveralRanks := m.Ceiling().Line.GBps > 0 && m.Scope == record.GlobalScope && m.Ranks > m.NodesPerGroup()
+	if m.Op == collectives.SendRecv.String() && hasPortsOfSeveralRanks && share < healthyPortShare {
+		return text + "; in sendrecv, only one rank per node sends to another node"
+	}
+	return text
 }
 
 // belowLineRate returns a measurement of large messages between nodes that stays well below the rated limit, or nil.

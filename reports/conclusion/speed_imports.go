@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/collectives"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -18,15 +19,15 @@ const (
 	maxTests = 8
 )
 
-// speedOfImports returns the speed of every run in imported logs, because the last run alone could hide a slow one.
-// It returns "" unless there are several runs and all are imported.
-func speedOfImports(measurements []record.Measurement) string {
+// describeImports returns the speed and limit lines for all runs in imported logs, because the last run alone could hide a slow one.
+// Both are "" unless there are several runs and all are imported.
+func describeImports(measurements []record.Measurement) (speed, limit string) {
 	if !sliceutil.All(sliceutil.Pointers(measurements), (*record.Measurement).IsImported) {
-		return ""
+		return "", ""
 	}
 	runs := sliceutil.GroupBy(measurements, func(m record.Measurement) string { return m.Run })
 	if len(runs) < 2 {
-		return ""
+		return "", ""
 	}
 	var fastest []*record.Measurement
 	for _, run := range runs {
@@ -50,14 +51,32 @@ func speedOfImports(measurements []record.Measurement) string {
 	if len(tests) > maxTests {
 		parts = append(parts, fmt.Sprintf("and %d more", len(tests)-maxTests))
 	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, "; "), limitOfRuns(fastest, prefix)
+}
+
+// limitOfRuns compares one run with its narrowest link: the slowest at the largest size of all_reduce, or else of the first operation.
+func limitOfRuns(runs []*record.Measurement, prefix string) string {
+	runs = sliceutil.Filter(runs, showsUtilization)
+	if len(runs) == 0 {
+		return ""
+	}
+	first := max(0, slices.IndexFunc(runs, func(m *record.Measurement) bool { return m.Op == collectives.AllReduce.String() }))
+	ofOp := sliceutil.Filter(runs, func(m *record.Measurement) bool { return m.Op == runs[first].Op })
+	m := slices.MinFunc(ofOp, func(a, b *record.Measurement) int {
+		shareA, _ := a.Utilization()
+		shareB, _ := b.Utilization()
+		return cmp.Or(cmp.Compare(b.RequestedBytes(), a.RequestedBytes()), cmp.Compare(shareA, shareB))
+	})
+	return utilizationText(m, textfmt.Words(m.Op, m.Scope)+runSuffix(m, prefix))
+}
+
+func runSuffix(m *record.Measurement, prefix string) string {
+	return " (" + textfmt.SanitizeCell(strings.TrimPrefix(m.Run, prefix)) + ")"
 }
 
 // runSpeeds lists the runs of one test by their names without prefix.
 func runSpeeds(runs []*record.Measurement, prefix string) string {
-	format := func(m *record.Measurement) string {
-		return speedText(m) + " (" + textfmt.SanitizeCell(strings.TrimPrefix(m.Run, prefix)) + ")"
-	}
+	format := func(m *record.Measurement) string { return speedText(m) + runSuffix(m, prefix) }
 	if len(runs) > maxRuns {
 		byTime := func(a, b *record.Measurement) int { return cmp.Compare(a.Stats.Median, b.Stats.Median) }
 		return fmt.Sprintf("%s to %s in %d runs", format(slices.MaxFunc(runs, byTime)), format(slices.MinFunc(runs, byTime)), len(runs))

@@ -10,17 +10,23 @@ import (
 )
 
 // AddChecks adds the problems that busbw check --from finds in the same text, unless t has them. They become warnings, because
-// only the benchmark decides the exit status.
-func (t *Text) AddChecks(found []record.Finding) {
+// only the benchmark decides the exit status. It adds only a few, failures first, and returns how many it has left out.
+func (t *Text) AddChecks(found []record.Finding) (more int) {
 	const maxAdded = 8
+	with := func(v record.Verdict) []record.Finding {
+		return sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == v && !t.has(f) })
+	}
+	type key struct{ subject, got string }
+	seen := map[key]bool{}
 	var added []record.Finding
-	for _, f := range sliceutil.Filter(found, func(f record.Finding) bool { return !t.has(f) }) {
+	for _, f := range slices.Concat(with(record.Fail), with(record.Warn)) {
 		f.Verdict, f.Subject, f.Node, f.Evidence = record.Warn, strings.TrimPrefix(f.Node+": "+f.Subject, ": "), "", nil
-		isRepeated := slices.ContainsFunc(added, func(g record.Finding) bool { return g.Subject == f.Subject && g.Got == f.Got })
-		if len(added) < maxAdded && !isRepeated {
+		if len(added) < maxAdded && !seen[key{f.Subject, f.Got}] {
 			added = append(added, f)
 		}
+		seen[key{f.Subject, f.Got}] = true
 	}
+	more = len(seen) - len(added)
 	// The state of the peer memory module explains what NCCL's log leaves open.
 	module := slices.IndexFunc(added, func(f record.Finding) bool { return f.ID == findingid.GPUDirect })
 	logged := slices.IndexFunc(t.Findings, func(f record.Finding) bool { return f.ID == findingid.NCCLGDR })
@@ -30,6 +36,7 @@ func (t *Text) AddChecks(found []record.Finding) {
 		added = slices.Delete(added, module, module+1)
 	}
 	t.Findings = append(t.Findings, added...)
+	return more
 }
 
 // has reports whether one of t's findings has the same cause as a check.

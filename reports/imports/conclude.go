@@ -194,7 +194,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		c.Data = "FAILED: wrong data in " + tests(e.wrong)
 	}
 	if (len(measured) == 0 || measured[0].IsImported()) && (wrongRows || e.wrong > 0) {
-		c.Next = "measure again within one node, then between nodes, to find where data goes wrong"
+		c.Next = conclusion.NextAfterWrongLog(measured)
 	}
 	for _, x := range []struct {
 		n    int
@@ -218,11 +218,14 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	switch {
 	case e.cause != "":
 		c.Behind = e.cause
-		if e.bad || !wrongRows {
+		// After wrong data, the launcher reports the test's exit status, which has no remedy.
+		if isWrong := wrongRows || e.wrong > 0; !isWrong || e.bad && e.next != "" {
 			c.Next = e.next
 		}
 	case e.truncated+e.partial > 0 && c.Next == "":
 		c.Next = conclusion.NextWholeLog
+	case e.unread > 0 && c.Next == "":
+		c.Next = "import the whole output of the test, as it was printed"
 	}
 	return c
 }

@@ -47,6 +47,7 @@ type Text struct {
 	Attachments conclusion.Attachments // the contents of a JSON report of busbw check, topo or accept
 	Warnings    []string               // "name:line: text" for what was skipped or is doubtful
 	Calls       []*PerfCall            // where each perftest ran
+	IsLog       bool                   // it is lines of text, which may include the output of other tools
 
 	path      ncclpath.Path // of NCCL, in the whole text
 	stored    Ends          // what the records of a results file say about their logs
@@ -191,7 +192,7 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	case formatText:
 		job := nccltests.NewJob()
 		err = readLines(sink, job, in)
-		text.path = ncclpath.Of(job.NCCL.Paths())
+		text.IsLog, text.path = true, ncclpath.Of(job.NCCL.Paths())
 	}
 	if sink.Err() != nil {
 		err = sink.Err()

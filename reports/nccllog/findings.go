@@ -108,7 +108,7 @@ func (l *Log) gpuDirectFinding(file string, singleNode bool) (f record.Finding, 
 		why, remedy := ExplainDisabled(tooFar, l.Version)
 		f.Got, f.Remedy = "disabled for "+strings.Join(names, ", ")+"; "+why, remedy
 		f.Evidence = []record.Evidence{Quote{"gdr", l.noGDRLine}.Evidence(file)}
-	case l.gdr.Staged && !l.gdr.Used:
+	case l.gdr.anyStaged && !l.gdr.Used:
 		f.Got, f.Remedy = StagedChannels, StagedRemedy
 		f.Evidence = []record.Evidence{Quote{"via", l.gdr.stagedLine}.Evidence(file)}
 	default:

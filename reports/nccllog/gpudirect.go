@@ -20,7 +20,8 @@ type GPUDirect struct {
 
 	disabled   []DisabledNIC
 	allDirect  map[string]bool // by host: all its network channels use it
-	stagedLine int
+	anyStaged  bool            // like Staged, but it includes the channels of send and receive
+	stagedLine int             // of the first of those
 }
 
 // DisabledNIC is a NIC for which NCCL disabled GPUDirect RDMA.
@@ -65,8 +66,9 @@ func (g *GPUDirect) addChannel(host string, c ncclpath.Channel, number int) {
 		return
 	}
 	g.Used = g.Used || c.GPUDirect
-	if c.Network.IsVerbs() && c.IsStaged() && !c.Shared && !g.Staged {
-		g.Staged, g.stagedLine = true, number
+	if c.Network.IsVerbs() && c.IsStaged() {
+		g.Staged = g.Staged || !c.Shared
+		g.anyStaged, g.stagedLine = true, cmp.Or(g.stagedLine, number)
 	}
 	if g.allDirect == nil {
 		g.allDirect = map[string]bool{}

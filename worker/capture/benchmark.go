@@ -11,8 +11,8 @@ import (
 	"busbw/worker/judge"
 )
 
-// maxBenchmarkBytes bounds a BenchmarkLog, because checking a text takes far longer than importing it.
-const maxBenchmarkBytes = 4 << 20
+// MaxBenchmarkBytes bounds a BenchmarkLog, because checking a text takes far longer than importing it.
+const MaxBenchmarkBytes = 4 << 20
 
 // A BenchmarkLog is a writer that receives the text of an import, to check what else it shows. The zero value is ready to use.
 type BenchmarkLog struct {
@@ -21,11 +21,14 @@ type BenchmarkLog struct {
 }
 
 func (b *BenchmarkLog) Write(p []byte) (int, error) {
-	if b.tooLong = b.tooLong || b.text.Len()+len(p) > maxBenchmarkBytes; b.tooLong {
+	if b.tooLong = b.tooLong || b.text.Len()+len(p) > MaxBenchmarkBytes; b.tooLong {
 		return len(p), nil
 	}
 	return b.text.Write(p)
 }
+
+// TooLong reports whether the text exceeds MaxBenchmarkBytes.
+func (b *BenchmarkLog) TooLong() bool { return b.tooLong }
 
 // Problems returns the warnings and failures in the text, except those that package nccllog finds by itself. A part of a text
 // may lack what refutes a finding, so one that is too long has none.
