@@ -27,8 +27,43 @@ func (p *Prediction) boundBy(links *ncclmodel.System, g ncclmodel.Group) {
 	s := *links
 	s.Group = g
 	least := s.LeastTime(p.Op, p.Bytes, p.Nodes)
-	p.High *= max(1, least/p.Seconds)
-	p.Seconds, p.Low = max(p.Seconds, least), max(p.Low, least)
+	p.slowTo(least)
+	p.Low = max(p.Low, least)
+}
+
+// portRates is lineRates for the network alone. It returns nil if no ports are stated.
+func (c *Cluster) portRates() *ncclmodel.System {
+	if c.network() == "" {
+		return nil
+	}
+	s := c.lineRates()
+	s.NVLinkGBps = maxGBps
+	return s
+}
+
+// boundByPorts slows a prediction of the native engine to what ports allow its algorithm. A fitted path can be faster, as
+// when a log of two nodes is taken for a ring. ports may be nil.
+func (p *Prediction) boundByPorts(ports *ncclmodel.System) {
+	if ports == nil || p.Seconds == 0 {
+		return
+	}
+	fitted := p.Seconds
+	p.boundBy(ports, ncclmodel.Group{})
+	if p.Algorithm == ringAlgorithm {
+		p.slowTo(ports.LeastRingTime(p.Op, p.Bytes, p.Nodes))
+	}
+	if p.Seconds > fitted && !p.OpenRate {
+		p.Terms = []Term{{Name: "stated network", Share: 1}}
+	}
+}
+
+const ringAlgorithm = "ring"
+
+// slowTo raises the likely time to at least seconds, and the slow end in proportion.
+func (p *Prediction) slowTo(seconds float64) {
+	if p.Seconds < seconds {
+		p.Seconds, p.High = seconds, p.High*(seconds/p.Seconds)
+	}
 }
 
 // evidence is what measurements show about the links of their cluster.

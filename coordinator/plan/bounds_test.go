@@ -90,3 +90,29 @@ func TestMeasurementsMustFitTheirDescription(t *testing.T) {
 		}
 	}
 }
+
+// Two nodes send only half as much as a ring, so their log has a busbw above the rate of their ports.
+func TestNativeFitStaysWithinItsPorts(t *testing.T) {
+	for logged, want := range map[float64]float64{680: 400, 410: 400, 390: 390} { // busbw in GB/s
+		c := mustRead(t, "{nodes: 16, gpu: B200, gpus_per_node: 8, nvlink: {gb_per_s: 900}, nic: {gb_per_s: 50}}")
+		q := allReduceOn(c, 2, 16)
+		q.WhatIf, q.Engine, q.Algorithms, q.Sizes = c, record.NativeEngine, []string{"ring"}, []int64{8 << 20}
+		for _, bytes := range []int64{1 << 20, 4 << 20, 8 << 20} {
+			r := ncclResult(collectives.AllReduce, 2, 8, bytes, float64(bytes)*30/16/logged/1e9)
+			r.Source, r.Stated = record.ImportedSource, &record.Stated{}
+			q.Like = append(q.Like, r)
+		}
+		report, err := q.Run(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, d := range report.Designs {
+			two, many := d.Series[0].Predictions[0], d.Series[0].Predictions[1]
+			near(t, "busbw of the measured case", two.busbw(two.Seconds), logged, 1e-3)
+			near(t, "busbw on 16 nodes", many.busbw(many.Seconds), want, 1e-3)
+			if many.Low < c.lineRates().LeastTime(many.Op, many.Bytes, 16) || (many.Terms[0].Name == "stated network") != (logged > want) {
+				t.Errorf("%s, from %g GB/s: %+v", d.Name, logged, many)
+			}
+		}
+	}
+}

@@ -349,7 +349,7 @@ func pointOf(f *record.Measurement) (path string, p point, err error) {
 	if path, err = pathOf(f); err != nil {
 		return "", p, err
 	}
-	if path == record.GlobalScope && f.IsImported() && p.algorithm != "ring" && p.algorithm != "chain" {
+	if path == record.GlobalScope && f.IsImported() && p.algorithm != ringAlgorithm && p.algorithm != "chain" {
 		return "", p, fmt.Errorf("logs of %s over all ranks: it does not use a ring, so a single path cannot model it", p.op)
 	}
 	p.ranks, p.bytes, p.seconds = f.Ranks, f.Bytes, f.Stats.Median

@@ -38,7 +38,5 @@ func (f *ncclFit) fitWithinPorts() {
 func (f *ncclFit) boundByRing(p *Prediction, g ncclmodel.Group) {
 	s := *f.stated
 	s.Group = g
-	if least := s.LeastRingTime(p.Op, p.Bytes, p.Nodes); p.Seconds < least {
-		p.Seconds, p.High = least, p.High*least/p.Seconds
-	}
+	p.slowTo(s.LeastRingTime(p.Op, p.Bytes, p.Nodes))
 }

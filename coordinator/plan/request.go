@@ -57,6 +57,7 @@ type Design struct {
 	machine   *Machine
 	like      *ncclFit          // nil unless the NCCL model was fitted to measurements
 	links     *ncclmodel.System // bounds the second design, whatever was measured; nil for the first, or without measurements
+	ports     *ncclmodel.System // bounds a fit of the native engine; nil without one, or without stated ports
 	network   string            // as described; never a guess of the fit
 	basis     []record.ModelFact
 	groupings map[int]grouping // by number of nodes
@@ -158,6 +159,7 @@ func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Desi
 		}
 	default:
 		d.machine, err = calibrate(results, c, q.Cluster)
+		d.ports = c.portRates()
 	}
 	if err != nil {
 		return nil, err
@@ -362,6 +364,7 @@ func (d *Design) predictCase(algorithm string, p *Prediction) (skipped []string,
 		*p, err = m.withEqualRacks(nodes).Predict(op, algorithm, RoundSize(op, asked, nodes*m.GPUs), nodes)
 	}
 	p.Asked = asked
+	p.boundByPorts(d.ports)
 	p.boundBy(d.links, cmp.Or(d.groupings[nodes].shapes...))
 	if errors.Is(err, ErrDescription) {
 		err = fmt.Errorf("%s: %w", d.Name, err)
