@@ -39,6 +39,8 @@ type Advice struct {
 	Cost    *SettingCost `json:"cost,omitempty"`    // from the fresh launches once there are any
 	Risk    string       `json:"risk,omitempty"`    // of the lines, at sizes that were not measured
 	Caution string       `json:"caution,omitempty"` // a safeguard that it removes, or a tuner that it displaces
+	// MeanGain is Gain by the launches' means. It is set only if stalls take most of a confirmed gain.
+	MeanGain *Entry `json:"mean_gain,omitempty"`
 
 	baselineCost *SettingCost // from the same launches as Cost
 	fallback     *Advice
@@ -98,6 +100,9 @@ func (t *Tuning) Advise(trials []Trial) {
 		t.Advice, file.fallback = file, lines
 	case best != 0:
 		t.Advice = lines
+	}
+	if t.channelsWarning = t.addedChannelsText(t.Advice); t.channelsWarning != "" {
+		t.Warnings = append(t.Warnings, t.channelsWarning)
 	}
 }
 
@@ -213,7 +218,7 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 	case losesOnAverage(won, t.Margin), losesOnAverage(all, t.Margin):
 		a.Why = "it stalls in some iterations, and so takes longer on average"
 	default:
-		a.Outcome = Confirmed
+		a.Outcome, a.MeanGain = Confirmed, reducedGain(won, a.Gain, t.Margin)
 	}
 	return nil
 }

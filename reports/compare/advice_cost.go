@@ -37,6 +37,19 @@ func (t *Tuning) costText(a *Advice) string {
 	return joinClauses(text, t.leanerText(a, a.Cost))
 }
 
+// addedChannelsText names the band in which the advice adds the most channels to the baseline's, or returns "". a may be nil.
+func (t *Tuning) addedChannelsText(a *Advice) (text string) {
+	most := 0
+	for _, b := range sliceutil.Pointers(t.Bands) {
+		if base, mine := b.entry(0).Channels, a.entryIn(b).Channels; base > 0 && mine-base > most {
+			most = mine - base
+			text = fmt.Sprintf("the advice uses %d channels at %s, where the baseline uses %d: on a GPU, each takes a multiprocessor "+
+				"from the job, which a sweep does not measure, so compare the job's step time", mine, t.bandName(b), base)
+		}
+	}
+	return text
+}
+
 // compareChannels sets the channels of a change to those of the band that adds the most, or else saves the most.
 func (t *Tuning) compareChannels(change *costChange, mine, other func(*Band) *Entry) {
 	change.channels = 0

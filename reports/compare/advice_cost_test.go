@@ -30,6 +30,9 @@ func TestAdviceStatesItsChannels(t *testing.T) {
 			sweep.One = []Choice{{Setting: 1}}
 		}
 		sweep.Advise(make([]Trial, 3))
+		if warns := strings.Contains(strings.Join(sweep.Warnings, ""), "32 channels"); warns != (c.wide > 0) || sweep.warningLines() != nil {
+			t.Errorf("%s: warnings %q in JSON, and %q beside the cost", name, sweep.Warnings, sweep.warningLines())
+		}
 		note := sweep.Conclude().Cost
 		if !strings.Contains(note, c.want) || strings.Contains(note, cost) != (c.wide > 0) ||
 			strings.Contains(note, "8 instead") != strings.Contains(c.want, "8 instead") {

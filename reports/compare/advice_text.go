@@ -32,6 +32,9 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	switch a.Outcome {
 	case Confirmed:
 		c.Verdict, c.Advice, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
+		if a.MeanGain != nil {
+			c.Advice += "; stalls take most of that gain: over all iterations, the speed changes by " + changeText(*a.MeanGain.Change)
+		}
 		if a.Setting == 0 {
 			c.Next = "copy both files to every node, and add the shell lines to your job"
 		}

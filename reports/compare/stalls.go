@@ -166,3 +166,11 @@ func losesOnAverage(rows []Row, margin float64) bool {
 	mean := testMeans(rows, 1, margin)
 	return mean != nil && mean.Verdict == Slower
 }
+
+// reducedGain returns the second side's change by means if its whole interval is below half of the gain by medians, or nil.
+func reducedGain(rows []Row, gain *Entry, margin float64) *Entry {
+	if mean := testMeans(rows, 1, margin); mean != nil && mean.Between[1] < *gain.Change/2 {
+		return mean
+	}
+	return nil
+}

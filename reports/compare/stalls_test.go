@@ -110,3 +110,20 @@ func TestStallsBlockTheAdvice(t *testing.T) {
 		t.Errorf("stalls in the fresh launches only: %s, %v", sweep.Advice.Outcome, err)
 	}
 }
+
+// The advice is 25 % faster by medians. Its mean time is relative to the baseline's.
+func TestAdviceSaysIfStallsTakeItsGain(t *testing.T) {
+	for mean, want := range map[float64]bool{0.8: false, 0.88: false, 0.9: true, 1.01: true} {
+		trials := []Trial{steadyTrial("Ring", 10, 10), steadyTrial("New", 12.5, 12.5)}
+		recordtest.Modify(trials[1].Results, stallingTo(mean/0.8))
+		stallingTo(1000)(&trials[1].Results[2]) // one outlier changes nothing
+		sweep := mustTune(t, trials, nil)
+		sweep.Advise(trials)
+		if err := sweep.Confirm(trials[0].Results, trials[1].Results); err != nil || sweep.Advice.Outcome != Confirmed {
+			t.Fatalf("a mean of %g: %s, %v", mean, sweep.Advice.Outcome, err)
+		}
+		if advice := sweep.Conclude().Advice; strings.Contains(advice, "stalls") != want {
+			t.Errorf("a mean of %g: %s", mean, advice)
+		}
+	}
+}

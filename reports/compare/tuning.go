@@ -39,6 +39,7 @@ type Tuning struct {
 
 	withoutBaseline []Row // the cases in which the baseline has no valid result
 	carriers        []carrierChange
+	channelsWarning string // one of Warnings, for JSON only: other formats have the line "cost"
 }
 
 // Tried is a setting and its outcome.

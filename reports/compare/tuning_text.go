@@ -192,7 +192,8 @@ func (t *Tuning) notes() []string {
 // warningLines returns the warnings that the conclusion does not have.
 func (t *Tuning) warningLines() (lines []string) {
 	for _, w := range t.Warnings {
-		if t.Advice == nil || !strings.Contains(t.Advice.Caution, w) {
+		isCaution := t.Advice != nil && strings.Contains(t.Advice.Caution, w)
+		if !isCaution && w != t.channelsWarning {
 			lines = append(lines, "warning: "+textfmt.SanitizeText(w))
 		}
 	}
