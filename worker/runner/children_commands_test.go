@@ -221,6 +221,9 @@ func TestCasesArePreparedInChildren(t *testing.T) {
 			expectWhole(t, c.rule, got, launch.CaseReply{Digest: digest(b), Link: "nccl", Refused: "full", Join: c.join})
 			expectPrinted(t, c.rule, c.want+" false", sent.Addrs, sent.Machines, r.nccl.log.joins, cs.hasTimed)
 		}
+		for _, s := range scripts {
+			expectWhole(t, "all leave before the next join", s.kinds, []string{launch.KindCase, launch.KindCase, kindLeave, launch.KindCase})
+		}
 	})
 }
 

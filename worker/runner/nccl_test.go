@@ -348,7 +348,10 @@ func TestLifeOfACommunicator(t *testing.T) {
 		return errors.Join(err, graph.Close())
 	}))
 
-	must(t, r.leaveNCCL())
+	must(t, os.Unsetenv("FAKENCCL_UNREGISTERED"))
+	expectPrinted(t, "a child leaves with a registered buffer", "1 false <nil>", register())
+	_, err = r.handleAsChild(t.Context(), launch.Command{Kind: kindLeave})
+	must(t, err)
 	expectPrinted(t, "left", "true", k.comm.Load() == nil, r.nccl.key)
 	b.NCCL = dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: c.groups}).(launch.NCCLReply).IDs
 	_, err = r.joinNCCL(t.Context(), c, b)
