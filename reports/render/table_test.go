@@ -281,7 +281,7 @@ func TestScopeLinesNameLinksAndLimits(t *testing.T) {
 		{"native", recordtest.HGXH100(2).Run(record.NativeEngine), []string{
 			"intra 8 ranks per node over NVLink; limit: NVLink, 450.0 GB/s per rank",
 			"cross 8 groups of 2 ranks over GPUDirect RDMA; limit: NIC line rate, 49.68 GB/s per rank",
-			"global 16 ranks over NVLink + GPUDirect RDMA; limit: NVLink + network, 499.7 GB/s",
+			"global 16 ranks over NVLink + GPUDirect RDMA; limit: NIC line rate, 397.4 GB/s per node, and NVLink + network, 499.7 GB/s",
 		}},
 		{"both engines", recordtest.NVL72().Run(record.NativeEngine, record.NCCLEngine), []string{
 			"intra 4 ranks per node over NVLink; limit",
