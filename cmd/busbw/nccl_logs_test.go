@@ -106,7 +106,7 @@ func TestBothCommandsNameTheSameCauseInEveryForm(t *testing.T) {
 		for _, form := range logForms(seed) {
 			log := form.log(strings.Split(c.end, "|")...)
 			imported, failed := importLog(t, log, "table", "")
-			_, conclusion, _ := strings.Cut(strings.Join(strings.Fields(imported), " "), " findings ")
+			conclusion := strings.Join(strings.Fields(imported[strings.LastIndex(imported, "\n\n")+1:]), " ")
 			if failed != (c.id != "") || !strings.Contains(conclusion, c.says) {
 				t.Errorf("%s in %+v: import says\n%s", c.end, form, imported)
 			}

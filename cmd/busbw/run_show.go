@@ -94,9 +94,9 @@ func (f *runFlags) onSameRanks(verb string) string {
 // runWithProfile returns the command that judges all GPUs of the run's nodes by a built-in profile.
 func (f *runFlags) runWithProfile(name string) string {
 	if f.cluster.isLocal() {
-		return "busbw run --profile " + name
+		return "busbw run --profile " + textfmt.ShellQuote(name)
 	}
-	return f.onSameNodes("run") + " --profile " + name
+	return f.onSameNodes("run") + " --profile " + textfmt.ShellQuote(name)
 }
 
 // wholeNode explains a trial on a machine with several GPUs, and returns the command that measures it as one node on NCCL.

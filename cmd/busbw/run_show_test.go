@@ -6,10 +6,13 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"busbw/collectives"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -65,6 +68,16 @@ func TestSizesThatStopShortAreNoted(t *testing.T) {
 	}
 }
 
+// sizesOfProfile returns the sizes of all_reduce that a profile chooses for one node.
+func sizesOfProfile(p *profile.Profile) (sizes []int64) {
+	for _, test := range p.CollectivesOfRun([]string{"gpu-01"}, nil) {
+		if test.Op == collectives.AllReduce {
+			sizes = append(sizes, test.Sizes...)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(sizes)))
+}
+
 // The README's command reaches the limit with NVLS of every profile that has one for a node.
 func TestIsThisNodeNormal(t *testing.T) {
 	readme, err := os.ReadFile("../../README.md")
@@ -80,7 +93,7 @@ func TestIsThisNodeNormal(t *testing.T) {
 				t.Fatal(err)
 			}
 			var got measure.Outcome
-			for _, n := range f.Request.Sizes {
+			for _, n := range sizesOfProfile(f.loadedProfile) {
 				r := recordtest.HGXH100(1).Result(record.IntraScope, record.NCCLEngine, n)
 				r.Seconds, r.Effective = []float64{1.75 * float64(n) / busbw / 1e9}, map[string]string{record.NCCLAlgorithm: algorithm}
 				got.Results = append(got.Results, r)

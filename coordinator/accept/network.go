@@ -195,7 +195,7 @@ func (p NetworkPeers) trayFindings() (out []record.Finding) {
 		f := p.judge(b)
 		f.Node, f.Nodes, f.Subject = tray, nil, fmt.Sprintf("%s, %s on two trays", networkSubject, b.Op)
 		f.Got += " at best, with " + textfmt.Some(p.partnersOf(tray))
-		f.Remedy = "compare its NCCL settings, GPUDirect RDMA and PCIe ACS with those of a healthy tray"
+		f.Remedy = "compare its NCCL settings and its use of GPUDirect RDMA with those of a healthy tray"
 		f.Measured.Test, f.Measured.Op = "", "" // other trays have no such column, and nccl-tests would use NVLink
 		out = append(out, f)
 	}

@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
+	"busbw/worker/capture"
 )
 
 // A list that no other node contradicts may be an excerpt, so it neither passes nor fails.
@@ -43,6 +45,21 @@ func TestSavedGPUsOnTheBus(t *testing.T) {
 		}
 		if got := statusesInText(t, text.String(), nil); got != want {
 			t.Errorf("%s GPUs: statuses %s, expected %s", counts, got, want)
+		}
+	}
+}
+
+// If most nodes miss the profile's rate, the profile may be wrong. That holds for live nodes too.
+func TestSavedPortsBelowTheProfile(t *testing.T) {
+	p := &profile.Profile{Name: "fast"}
+	for rates, want := range map[string]string{"442": "ppf", "422": "puu"} {
+		var text strings.Builder
+		for i, rate := range rates {
+			fmt.Fprintf(&text, "==> node%d <==\nCA 'mlx5_0'\n\tPort 1:\n\t\tState: Active\n\t\tRate: %c00\n", i, rate)
+		}
+		found, err := capture.CheckFiles([]string{"-"}, capture.CheckOptions{Stdin: strings.NewReader(text.String()), Gbps: 400})
+		if got := initials(accept.CheckStatuses(found, p, nil)); err != nil || got != want {
+			t.Errorf("rates %s: statuses %s, expected %s; %v", rates, got, want, err)
 		}
 	}
 }

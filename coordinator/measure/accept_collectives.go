@@ -519,7 +519,7 @@ func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []s
 			Subject: fmt.Sprintf("%s %s in blocks of %d nodes", missed[i].Op, b.path, p.nodes),
 			Got:     fmt.Sprintf("%.4g GB/s with %s, which did better without it", missed[i].GBps, textfmt.Some(partners)),
 			Want:    missed[i].Want, BareWant: missed[i].BareWant, Measured: missed[i].Measured, Nodes: together,
-			Remedy: "compare its NCCL settings, GPUDirect RDMA and PCIe ACS with those of a healthy node"})
+			Remedy: "compare its NCCL settings and its use of GPUDirect RDMA with those of a healthy node"})
 	}
 	if len(culprits) == 0 {
 		return nil, nil

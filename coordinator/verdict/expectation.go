@@ -90,7 +90,7 @@ func expect(results []record.Result, files []string) expectation {
 	case isPortTest(&r):
 		next := conclusion.NextCheck + "  # on both nodes: it shows the rates of the ports and their slots"
 		if slices.ContainsFunc(results, func(r record.Result) bool { return r.Op == naming.WriteBandwidth }) {
-			next = importAgain("--network 1xGBPS", files) // only that test has a limit
+			next = importAgain(files, "--network", "1xGBPS") // only that test has a limit
 		}
 		return expectation{"depends on the rate of the port, which the log does not show (50 GB/s is 400 Gb/s)", next, undecided}
 	case r.Ranks == 1:
@@ -101,13 +101,13 @@ func expect(results []record.Result, files []string) expectation {
 	case r.Nodes == 1 && r.GPUModelName() != "":
 		return expectOfNode(results, &r, files)
 	case r.Nodes > 1 && hardware.GPUOf(r.GPUModelName()).Form == hardware.Rack:
-		return expectation{"depends on whether the nodes share an NVLink domain", importAgain("--profile auto", files), undecided}
+		return expectation{"depends on whether the nodes share an NVLink domain", importAgain(files, "--profile", "auto"), undecided}
 	case r.Nodes > 1:
 		return expectation{"depends on a node's ports, which the log does not show (such as --network 8x400)",
-			importAgain("--network PORTSxGBPS", files), undecided}
+			importAgain(files, "--network", "PORTSxGBPS"), undecided}
 	}
 	return expectation{"depends on the type of the nodes, which the log does not show (busbw profile list)",
-		importAgain("--profile NAME", files), undecided}
+		importAgain(files, "--profile", "NAME"), undecided}
 }
 
 // expectOfNode returns the expectation within one node, where no network matters. largest is one of results.
@@ -129,17 +129,18 @@ func expectOfNode(results []record.Result, largest *record.Result, files []strin
 	e := expectation{"unknown: busbw has no published result for this test on " + gpus, nextCheck, undecided}
 	mayHavePeerAccess := largest.OnNCCL() && !hardware.GPUOf(largest.GPUModelName()).Has(hardware.NoGPUDirect)
 	if name := profile.WithLimitFor(results); name != "" {
-		e.text, e.next = "profile "+name+" has a limit, if the node is of that type", importAgain("--profile "+name, files)
+		e.text, e.next = "profile "+name+" has a limit, if the node is of that type", importAgain(files, "--profile", name)
 	} else if ncclpath.Of(largest.Effective).SharedMemory && mayHavePeerAccess && !choosesPeerAccess(largest) {
 		e.next = fmt.Sprintf("try peer access on that node: busbw sweep -g %d%s", largest.TotalRanks(), PeerSweepFlags)
 	}
 	return e
 }
 
-func importAgain(flags string, files []string) string {
+func importAgain(files []string, flag, value string) string {
 	const maxFiles = 3
 	if len(files) > maxFiles {
-		return "busbw import " + flags + " FILES"
+		files = []string{"FILES"}
 	}
-	return "busbw import " + flags + " " + strings.Join(sliceutil.Map(files, textfmt.ShellQuote), " ")
+	quoted := strings.Join(sliceutil.Map(append([]string{flag, value}, files...), textfmt.ShellQuote), " ")
+	return "busbw import " + quoted
 }

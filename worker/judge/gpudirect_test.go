@@ -30,7 +30,7 @@ func TestCausesOfMissingGPUDirect(t *testing.T) {
 		{"an unregistered module", GPUDirect{Module: yes, Registered: no, DMABuf: no}, "fail: OFED"},
 		{"staged with a working module", GPUDirect{Module: yes, Registered: yes, Staged: true}, "warn"},
 		{"an old NCCL misses the module", GPUDirect{Module: yes, Disabled: off, NCCL: "2.22.3"}, "fail: mismatch, 2.22.3"},
-		{"a newer one does not", GPUDirect{Module: yes, Disabled: off, NCCL: "2.23.4"}, "fail: mlx5_3, lsmod"},
+		{"a newer one does not", GPUDirect{Module: yes, Disabled: off, NCCL: "2.23.4"}, "fail: mlx5_3, nvidia_peermem is loaded"},
 		{"the module is unknown", GPUDirect{Disabled: off, NCCL: "2.22.3"}, "fail: mlx5_3, lsmod"},
 		{"too far", GPUDirect{Module: yes, Disabled: off, TooFar: true, NCCL: "2.22.3"}, "fail: mlx5_3, NCCL_NET_GDR_LEVEL"},
 		{"a loaded module is not proof", GPUDirect{Module: yes, NCCL: "2.22.3"}, "unknown: loaded"},

@@ -349,7 +349,7 @@ func TestGPUsOfEachRank(t *testing.T) {
 		expectWhole(t, "Ps beside those of the ranks", runtime.GOMAXPROCS(0)-len(r.ranks), 2)
 		all, err := r.gpus.driver.Devices()
 		must(t, err)
-		want := launch.GPUs{Islands: c.islands, Notes: got.Notes}
+		want := launch.GPUs{Islands: c.islands, Notes: got.Notes, AllPeers: slices.Max(c.islands) == 0}
 		for rank, i := range c.ordinals {
 			want.Own, want.IDs, want.Models = append(want.Own, all[i].String()), append(want.IDs, all[i].UUID), append(want.Models, "V100")
 			want.Memory = append(want.Memory, 256<<20)
