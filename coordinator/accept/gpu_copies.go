@@ -12,7 +12,8 @@ import (
 
 const (
 	peerCopyRemedy = "check the links of both GPUs (nvidia-smi nvlink --status, --errorcounters), and the switch or bridge between them"
-	gpuLinksRemedy = "check this GPU's links (nvidia-smi nvlink --status, --errorcounters; without NVLink, its PCIe slot), then reset or reseat it"
+	gpuLinksRemedy = "check this GPU's links (nvidia-smi nvlink --status, --errorcounters; without NVLink, its PCIe slot), " +
+		"then reset or reseat it"
 	allLinksRemedy = "check what the GPUs share: the NVSwitches and Fabric Manager, or the PCIe switches"
 )
 
