@@ -131,6 +131,10 @@ func TestAcceptSoak(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	// On a busy machine, noise makes the pair stage measure long rounds first.
+	for end := time.Now().Add(5 * time.Minute); !strings.Contains(errs.String(), ", soak: ") && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+	}
 	f.slowDownNode2(t, filepath.Join(folder, "soak.jsonl.zst"), 20*3, errs)
 	status := clitest.ExitCode(cmd.Wait())
 	failing, err := os.ReadFile(filepath.Join(folder, "failing_nodes.txt"))
