@@ -389,5 +389,5 @@ func TestSelftestTriesUnusedPeerAccess(t *testing.T) {
 	if code != 3 || statuses(out) != "ppFpppppp" {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
-	expectAll(t, out, "WRONG data", "IOMMU")
+	expectAll(t, oneLine(out), "WRONG data", "another version of the GPU driver") // its checks rule out ACS and the IOMMU
 }
