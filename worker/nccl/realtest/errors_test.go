@@ -111,7 +111,7 @@ func expectCause(t *testing.T, file string, jobStatus int, id, says string) {
 	if i := slices.IndexFunc(report.Findings, func(f record.Finding) bool { return f.Verdict == record.Fail }); i >= 0 {
 		first = report.Findings[i]
 	}
-	_, conclusion, _ := strings.Cut(strings.Join(strings.Fields(imported), " "), "nothing was measured")
+	conclusion := strings.Join(strings.Fields(imported[strings.LastIndex(imported, "\n\n")+1:]), " ")
 	fails := id != ""
 	statusesAgree := (jobStatus != 0) == fails && (importStatus == 3) == fails && (checkStatus == 3) == fails
 	if !statusesAgree || first.ID != id || !strings.Contains(first.Got, says) || !strings.Contains(conclusion, says) {
