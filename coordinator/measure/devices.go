@@ -111,7 +111,8 @@ func keepFaster(all, again []record.Result, slow []int) (steady bool) {
 		if r != nil && (r.HasWrongData() || r.Error != "" && all[i].Error == "") {
 			all[i] = *r
 		}
-		if r == nil || r.Error != "" || r.Bytes != all[i].Bytes || len(r.Seconds) == 0 || len(all[i].Seconds) == 0 {
+		isRepeat := r != nil && r.Error == "" && r.Bytes == all[i].Bytes
+		if !isRepeat || len(r.Seconds) == 0 || len(all[i].Seconds) == 0 {
 			continue
 		}
 		now, before := stats.Median(r.Seconds), stats.Median(all[i].Seconds)

@@ -47,7 +47,8 @@ func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []s
 	}
 	tests := sliceutil.Filter(results, func(r record.Result) bool {
 		isCollective := usesNCCL(&r) && len(r.Seconds) > 0
-		return r.IsImported() && r.Error == "" && r.Bytes > 0 && (isCollective || isPortTest(&r))
+		hasMovedData := r.Error == "" && r.Bytes > 0
+		return r.IsImported() && hasMovedData && (isCollective || isPortTest(&r))
 	})
 	type setup struct {
 		gpu          string

@@ -159,7 +159,8 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		c.Fail("misses a limit of " + name)
 	case len(warned) > 0:
 		text = fmt.Sprintf("%s gives %s: %s", name, textfmt.Count(len(warned), "warning"), describeFinding(&warned[0]))
-		if hasCause := c.Behind != "" && c.Next != "" && !c.Slow; c.OK() && !hasCause && warned[0].Remedy != "" {
+		hasCause := c.Behind != "" && c.Next != "" && !c.Slow
+		if c.OK() && !hasCause && warned[0].Remedy != "" {
 			c.Next = warned[0].Remedy
 		}
 	default:

@@ -70,7 +70,8 @@ func assignedGUID(text string) string {
 func (a cableEnd) sharesCable(b cableEnd) bool {
 	same := func(x, y string) bool { return x != "" && x == y }
 	isSocketDirect := same(a.image, b.image) && a.lid != 0 && a.lid == b.lid && path.Ext(a.function) == path.Ext(b.function)
-	return same(a.bond, b.bond) || a.port == b.port && (same(a.function, b.function) || same(a.gid, b.gid) || isSocketDirect)
+	isSameAdapter := same(a.function, b.function) || same(a.gid, b.gid) || isSocketDirect
+	return same(a.bond, b.bond) || isSameAdapter && a.port == b.port
 }
 
 // OfPort returns the wiring of an RDMA port, such as "mlx5_0:1".
