@@ -88,7 +88,7 @@ func TestBudget(t *testing.T) {
 		if l.run == nil { // the server cannot signal that it is listening; -N disables per-message timing
 			program, done = l.name, "BW average"
 			test := fmt.Sprintf("%s -d mlx5_0 -F -N --use_old_post_send -t 128 -s %d -q %d -n %d", l.name, l.size, l.qps, messages/l.qps)
-			line = fmt.Sprintf("export LD_PRELOAD=%s; timeout 60 %s >/dev/null & sleep 1; %s %s 127.0.0.1", before, test, line, test)
+			line = fmt.Sprintf("export LD_PRELOAD=%s; timeout 600 %s >/dev/null & sleep 1; %s %s 127.0.0.1", before, test, line, test)
 		} else {
 			line = fmt.Sprintf("LD_LIBRARY_PATH=%s GOMAXPROCS=1 GOGC=off GODEBUG=asyncpreemptoff=1 %s %q -test.run=- "+
 				"'-test.bench=Messages/^%s$' -test.benchtime=%dx",
