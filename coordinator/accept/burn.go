@@ -121,8 +121,8 @@ func (g *burnedGPU) rateFinding(typical float64, peers int) record.Finding {
 	got, limit := textfmt.Distinct(sustained/1e3, e.Limit(typical)/1e3)
 	f.Got = got + " TFLOP/s"
 	basis := "median of " + textfmt.Count(g.rates.count, "reading")
-	if lasting := g.rates.lasting; sustained == lasting.gflops {
-		basis = fmt.Sprintf("lowest rate that lasted %s, after %s", lastingTime, lasting.after.Round(time.Second))
+	if sustained == g.rates.lasting() {
+		basis = fmt.Sprintf("lowest rate that lasted %s in total; slowest after %s", lastingTime, g.rates.slowest.after.Round(time.Second))
 	}
 	f.Evidence = []record.Evidence{{From: burnSource, Value: basis}}
 	f.Measured = record.Measured{Test: "compute rate", Unit: "TFLOP/s", Part: g.first.Device, Value: sustained / 1e3,

@@ -13,9 +13,8 @@ import (
 const (
 	// earlyReadings have a GPU's early rate as their median. The first alone may precede the power cap.
 	earlyReadings = 3
-	// lastingRates is the number of readings in a row that a lasting rate needs besides lastingTime, so that noise in long
-	// rounds is not taken for one.
-	lastingRates = 5
+	// windowReadings in a row must have a low median, so that scattered noise does not add up to a lasting rate.
+	windowReadings = 9
 	// Slow readings are more than noise if there are dipReadings of them: in a row, or as dipShare of all.
 	// Among few readings, largeDipShare suffices.
 	dipReadings   = 3
@@ -28,10 +27,11 @@ const (
 // A rateHistory sums up the compute rates of one GPU, in GFLOP/s. Its size does not grow with the length of the soak.
 type rateHistory struct {
 	count   int
-	first   []float64   // up to earlyReadings
-	recent  []timedRate // the fewest that last, or all
+	latest  time.Duration // of the last reading
+	first   []float64     // up to earlyReadings
+	recent  []float64     // up to windowReadings
 	bins    map[int]rateBin
-	lasting timedRate // the lowest rate that was not exceeded for lastingTime, and the end of that time; zero if none
+	slowest timedRate // the lowest median of windowReadings in a row, and their end; zero if none
 	brief   float64   // the lowest that dipReadings in a row did not exceed; 0 if none
 }
 
@@ -43,6 +43,7 @@ type timedRate struct {
 type rateBin struct {
 	count   int
 	highest float64
+	spent   time.Duration // from each reading back to the one before
 }
 
 func (h *rateHistory) add(r timedRate) {
@@ -50,34 +51,31 @@ func (h *rateHistory) add(r timedRate) {
 		h.bins = map[int]rateBin{}
 	}
 	k := int(math.Log(r.gflops) / binWidth)
-	h.bins[k] = rateBin{h.bins[k].count + 1, max(h.bins[k].highest, r.gflops)}
+	bin := h.bins[k]
+	bin.count++
+	bin.highest = max(bin.highest, r.gflops)
+	if h.count > 0 {
+		bin.spent += max(r.after-h.latest, 0)
+	}
+	h.bins[k], h.latest = bin, r.after
 	h.count++
 	if h.count <= earlyReadings {
 		h.first = append(h.first, r.gflops)
 	}
-	h.recent = append(h.recent, r)
-	for isLasting(h.recent[1:]) {
-		h.recent = h.recent[1:]
+	if len(h.recent) == windowReadings {
+		h.recent = slices.Delete(h.recent, 0, 1)
 	}
-	if rate := highestRate(h.recent); isLasting(h.recent) && (h.lasting.gflops == 0 || rate < h.lasting.gflops) {
-		h.lasting = timedRate{rate, r.after}
+	h.recent = append(h.recent, r.gflops)
+	if h.count >= windowReadings {
+		if rate := stats.Median(h.recent); h.slowest.gflops == 0 || rate < h.slowest.gflops {
+			h.slowest = timedRate{rate, r.after}
+		}
 	}
 	if n := len(h.recent); n >= dipReadings {
-		if rate := highestRate(h.recent[n-dipReadings:]); h.brief == 0 || rate < h.brief {
+		if rate := slices.Max(h.recent[n-dipReadings:]); h.brief == 0 || rate < h.brief {
 			h.brief = rate
 		}
 	}
-}
-
-func isLasting(rates []timedRate) bool {
-	return len(rates) >= lastingRates && rates[len(rates)-1].after-rates[0].after >= lastingTime
-}
-
-func highestRate(rates []timedRate) (gflops float64) {
-	for _, r := range rates {
-		gflops = max(gflops, r.gflops)
-	}
-	return gflops
 }
 
 func (h *rateHistory) early() float64 { return stats.Median(h.first) }
@@ -96,13 +94,21 @@ func (h *rateHistory) medianOfSlowest(n int) float64 {
 
 func (h *rateHistory) median() float64 { return h.medianOfSlowest(h.count) }
 
-// sustained returns the lowest rate that has lasted, or the median if that is lower.
-func (h *rateHistory) sustained() float64 {
-	if h.lasting.gflops == 0 {
-		return h.median()
+// lasting returns the lowest rate that the GPU did not exceed in most readings of a window, and for more than lastingTime
+// of the whole soak. It is +Inf if the soak was too short.
+func (h *rateHistory) lasting() float64 {
+	var spent time.Duration
+	for _, k := range slices.Sorted(maps.Keys(h.bins)) {
+		spent += h.bins[k].spent
+		if spent > lastingTime && h.count >= windowReadings {
+			return max(h.bins[k].highest, h.slowest.gflops)
+		}
 	}
-	return min(h.lasting.gflops, h.median())
+	return math.Inf(1)
 }
+
+// sustained returns the lowest rate that has lasted, or the median if that is lower.
+func (h *rateHistory) sustained() float64 { return min(h.lasting(), h.median()) }
 
 // dipsBelow counts the readings below a limit. It returns 0 if noise explains them.
 func (h *rateHistory) dipsBelow(limit float64) (n int) {

@@ -82,7 +82,9 @@ func TestSlowComputeMustLastToFail(t *testing.T) {
 		{"one dip of 4 s", 4, 600, short, warns},
 		{"just under 10 s", 9.9, 600, short, warns},
 		{"just over", 10.1, 600, short, fails},
-		{"2 s in every 8", 2, 8, all, warns},
+		{"single readings in every 8 s", 2, 8, []float64{1, 3, 7}, warns},
+		{"8 s in every 20", 8, 20, short, fails},
+		{"6 s, twice", 6, 300, short, fails},
 		{"most of the time", 6, 8, all, fails},
 		{"40 s", 40, 600, all, fails},
 		{"four long rounds", 40, 600, []float64{10}, warns},
@@ -101,6 +103,24 @@ func TestSlowComputeMustLastToFail(t *testing.T) {
 				return 1
 			})
 			expectThat(t, fmt.Sprint(c.rule, ", rounds of ", round), c.want, foundAs(findingid.GPUCompute, f))
+		}
+	}
+}
+
+// A fast reading between slow ones excuses nothing.
+func TestSlowComputeFailsInAnyOrder(t *testing.T) {
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		round, start, rate := 3+random.IntN(20), 1+random.IntN(90), 0.1+0.79*random.Float64()
+		slow := random.Perm(9)[:4+seed%2]
+		f := rateBesidePeer(float64(100*round), float64(round), func(at float64) float64 {
+			if slices.Contains(slow, int(at)/round-start) {
+				return rate
+			}
+			return 1
+		})
+		if (f.Verdict == record.Fail) != (len(slow) == 5) {
+			t.Errorf("seed %d: %s with %.2f of the rate in readings %v of nine", seed, f.Verdict, rate, slow)
 		}
 	}
 }
