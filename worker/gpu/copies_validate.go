@@ -8,10 +8,15 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"sync"
+	"sync/atomic"
 )
 
 // patternBytes is the period of the data of a copy: a prime number of pages, so that a misplaced page is seen.
 const patternBytes = 257 * 4096
+
+// compareLanes is how many parts of a copy are compared at once. One core compares more slowly than PCIe delivers.
+const compareLanes = 4
 
 // A copyEnd is the source or the destination of a copy.
 type copyEnd struct {
@@ -23,12 +28,12 @@ type copyEnd struct {
 // so that what an earlier copy has left in dst cannot pass. It uses neither kernels nor peer access.
 func (g *Device) validateCopy(dst, src copyEnd, run func() error) (err error) {
 	n := int64(min(len(src.span), patternBytes))
-	host, err := g.AllocHost(2 * n)
+	host, err := g.AllocHost((1 + compareLanes) * n)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, host.Free()) }()
-	pattern, scratch := host.Span(0, n), host.Span(n, n)
+	pattern, scratch := host.Span(0, n), host.Span(n, compareLanes*n)
 	rand.Read(pattern)
 	if err := src.fill(pattern); err != nil {
 		return err
@@ -36,7 +41,7 @@ func (g *Device) validateCopy(dst, src copyEnd, run func() error) (err error) {
 	if err := run(); err != nil {
 		return err
 	}
-	wrong, err := dst.countWrong(pattern, scratch)
+	wrong, err := dst.countWrongInLanes(pattern, scratch)
 	if err == nil && wrong > 0 {
 		return WrongDataError{Wrong: wrong, Bytes: int64(len(dst.span))}
 	}
@@ -62,6 +67,24 @@ func (e copyEnd) fill(pattern []byte) (err error) {
 		}
 	}
 	return nil
+}
+
+// countWrongInLanes is like countWrong, but scratch has compareLanes times the pattern's size.
+func (e copyEnd) countWrongInLanes(pattern, scratch []byte) (int64, error) {
+	n := len(pattern)
+	periods := len(e.span)/(compareLanes*n) + 1 // of a lane
+	var wrong atomic.Int64
+	var errs [compareLanes]error
+	var lanes sync.WaitGroup
+	for i, part := range slices.Collect(slices.Chunk(e.span, periods*n)) {
+		lanes.Go(func() {
+			count, err := copyEnd{e.device, part}.countWrong(pattern, scratch[i*n:][:n])
+			wrong.Add(count)
+			errs[i] = err
+		})
+	}
+	lanes.Wait()
+	return wrong.Load(), cmp.Or(errs[:]...)
 }
 
 // countWrong counts the bytes that differ from a repeated pattern. scratch is pinned memory of the pattern's size.
