@@ -74,7 +74,7 @@ func (s *Session) forEachNode(ctx context.Context, overdue time.Duration, do fun
 			}
 			turns.release(-1, time.Since(began))
 			if g := (*silenceError)(nil); errors.As(err, &g) || errors.Is(err, context.Canceled) && errors.As(context.Cause(ctx), &g) {
-				err = fmt.Errorf("%s: %w (stopped, or a firewall drops packets): %w", s.remotes[i].name, ErrSilent, g)
+				err = fmt.Errorf("%s: %w (stopped, disconnected, or behind a firewall): %w", s.remotes[i].name, ErrSilent, g)
 			}
 			errs[i] = err
 		})

@@ -180,7 +180,7 @@ func netHint(err error) string {
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		return "no route to it"
 	case errors.Is(err, os.ErrDeadlineExceeded), errors.As(err, &t) && t.Timeout():
-		return "its worker does not answer (stopped, or a firewall drops packets)"
+		return "its worker does not answer (stopped, disconnected, or behind a firewall)"
 	}
 	return "cannot reach its worker"
 }

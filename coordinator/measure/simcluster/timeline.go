@@ -165,7 +165,7 @@ func (t *timeline) request(ctx context.Context, members []cluster.Member, takes,
 		}
 		switch {
 		case arrives > sent+timeout:
-			errs[i] = fmt.Errorf("node %s: its worker does not answer (stopped, or a firewall drops packets): %w", m.Host, timedOut)
+			errs[i] = fmt.Errorf("node %s: its worker does not answer (stopped, disconnected, or behind a firewall): %w", m.Host, timedOut)
 		case t.isDown(node, arrives) || restarts != t.restarts(node):
 			refused := &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 			errs[i] = fmt.Errorf("node %s: its worker does not listen any more: %w", m.Host, refused)
@@ -195,7 +195,7 @@ func (t *timeline) start(ctx context.Context, members []cluster.Member) error {
 	errs := t.request(ctx, members, startTime, cluster.ReplyTimeout)
 	for i, err := range errs {
 		if errors.Is(err, os.ErrDeadlineExceeded) {
-			errs[i] = fmt.Errorf("node %s: %w (stopped, or a firewall drops packets)", members[i].Host, launch.ErrSilent)
+			errs[i] = fmt.Errorf("node %s: %w (stopped, disconnected, or behind a firewall)", members[i].Host, launch.ErrSilent)
 		}
 	}
 	return launch.JoinNodeErrors(errs)
