@@ -29,26 +29,27 @@ func (t *Tuning) costText(a *Advice) string {
 		return cmp.Or(t.leanerText(nil, t.Settings[0].Cost), (&Comparison{Sides: t.sides()}).costText())
 	}
 	change := a.Cost.against(a.baselineCost)
-	t.compareChannels(&change, a.entryIn, func(b *Band) *Entry { return b.entry(0) })
+	t.compareChannels(&change, a.entryIn, baselineEntry)
 	text := change.text("the advice")
 	if change.channels > 0 {
-		text += ": each channel takes a multiprocessor from the job, so compare the job's step time"
+		text += costOfChannels
 	}
 	return joinClauses(text, t.leanerText(a, a.Cost))
 }
 
-// addedChannelsText names the band in which the advice adds the most channels to the baseline's, or returns "". a may be nil.
-func (t *Tuning) addedChannelsText(a *Advice) (text string) {
-	most := 0
-	for _, b := range sliceutil.Pointers(t.Bands) {
-		if base, mine := b.entry(0).Channels, a.entryIn(b).Channels; base > 0 && mine-base > most {
-			most = mine - base
-			text = fmt.Sprintf("the advice uses %d channels at %s, where the baseline uses %d: on a GPU, each takes a multiprocessor "+
-				"from the job, which a sweep does not measure, so compare the job's step time", mine, t.bandName(b), base)
-		}
+// addedChannelsText is the part of the cost that JSON also lists as a warning, or "". a may be nil.
+func (t *Tuning) addedChannelsText(a *Advice) string {
+	var change costChange
+	t.compareChannels(&change, a.entryIn, baselineEntry)
+	if change.channels <= 0 {
+		return ""
 	}
-	return text
+	return change.text("the advice") + costOfChannels
 }
+
+const costOfChannels = ": each channel takes a multiprocessor from the job, so compare the job's step time"
+
+func baselineEntry(b *Band) *Entry { return b.entry(0) }
 
 // compareChannels sets the channels of a change to those of the band that adds the most, or else saves the most.
 func (t *Tuning) compareChannels(change *costChange, mine, other func(*Band) *Entry) {

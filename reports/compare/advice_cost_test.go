@@ -30,7 +30,7 @@ func TestAdviceStatesItsChannels(t *testing.T) {
 			sweep.One = []Choice{{Setting: 1}}
 		}
 		sweep.Advise(make([]Trial, 3))
-		if warns := strings.Contains(strings.Join(sweep.Warnings, ""), "32 channels"); warns != (c.wide > 0) || sweep.warningLines() != nil {
+		if warns := strings.Contains(strings.Join(sweep.Warnings, ""), cost); warns != (c.wide > 0) || sweep.warningLines() != nil {
 			t.Errorf("%s: warnings %q in JSON, and %q beside the cost", name, sweep.Warnings, sweep.warningLines())
 		}
 		note := sweep.Conclude().Cost
