@@ -23,7 +23,7 @@ func TestSoftMemlock(t *testing.T) {
 	verbstest.Need(t)
 	var limit unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_MEMLOCK, &limit); err != nil || limit.Max < 8<<20 {
-		t.Skip("the hard limit of locked memory is below 8 MiB")
+		skiptest.Missing(t, "the hard limit of locked memory is below 8 MiB")
 	}
 	if _, err := exec.LookPath("setpriv"); err != nil {
 		skiptest.Missing(t, "setpriv is not installed")
