@@ -107,6 +107,18 @@ func TestSlowComputeMustLastToFail(t *testing.T) {
 	}
 }
 
+func TestDipIs15PercentBelowTheUsualRate(t *testing.T) {
+	for share, want := range map[float64]record.Verdict{0.849: record.Warn, 0.851: record.Pass} {
+		f := rateBesidePeer(600, 1, func(at float64) float64 {
+			if at >= 20 && at < 24 {
+				return share
+			}
+			return 1
+		})
+		expectThat(t, fmt.Sprint("4 s at ", share), string(want), f.Verdict)
+	}
+}
+
 // A fast reading between slow ones excuses nothing.
 func TestSlowComputeFailsInAnyOrder(t *testing.T) {
 	for seed := range uint64(200) {

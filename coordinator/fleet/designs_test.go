@@ -63,6 +63,7 @@ func TestSlotsOfOneTypeAreCompared(t *testing.T) {
 func TestNarrowSlotBesideMissingGPUs(t *testing.T) {
 	for nodes, want := range map[string]record.Verdict{
 		"3n 4w 4w": record.Fail,
+		"3n 4n 4w": record.Warn, // as before it lost a GPU
 		"4n 3n 4w": record.Warn, // as before the second node lost a GPU
 		"2n 1w 1w": record.Warn, // its second card takes half of the lanes
 	} {

@@ -53,3 +53,23 @@ func TestFactsAgree(t *testing.T) {
 		t.Errorf("two workers of one machine: %+v", fs)
 	}
 }
+
+func TestWhichDifferencesMaySlowANode(t *testing.T) {
+	for _, c := range []struct {
+		fact    string
+		maySlow bool
+		class   record.DeviceClass
+	}{
+		{"kernel", true, ""},
+		{gpusFact, true, ""},
+		{record.RDMADevicesFact, true, record.NICs},
+		{"firmware of MT4129", true, record.NICs},
+		{"RDMA ports active", false, ""},
+		{memlockFact, false, ""},
+	} {
+		nodes := []record.NodeFacts{{Node: "a", Facts: map[string]string{c.fact: "1"}}, {Node: "b", Facts: map[string]string{c.fact: "2"}}}
+		if d := compareFacts(nodes)[0].Difference; d.MaySlow != c.maySlow || d.Class != c.class {
+			t.Errorf("%+v: may slow is %t, for the class %q", c, d.MaySlow, d.Class)
+		}
+	}
+}

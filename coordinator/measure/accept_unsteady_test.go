@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +16,9 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
@@ -243,6 +246,29 @@ func TestCollectiveOverAllNodesIsRepeated(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Without queue pairs, NCCL measures the pairs. Over NVLink, it would clear ports that it has not used.
+func TestLongRoundsOfARackUseTheNetwork(t *testing.T) {
+	simulate(t, "after a slow collective", func(t *testing.T) {
+		sim, o := racksOf(t, efaLayer, 4)
+		healthy, until := sim.GPUs.Busbw, time.Time{}
+		sim.GPUs.Busbw = func(ring []int, groups int) float64 {
+			if len(ring) == sim.Nodes {
+				if until = cmp.Or(until, time.Now().Add(5*time.Second)); time.Now().Before(until) {
+					return 50 // GB/s
+				}
+			}
+			return healthy(ring, groups)
+		}
+		got := mustAccept(t, sim, o)
+		expectOutcome(t, got, passes)
+		long := readResults(t, filepath.Join(got.Dir, "pairs-long.jsonl.zst"))
+		onPorts := sliceutil.Count(long, func(r record.Result) bool { return r.Config[profile.MNNVLVariable] == "0" })
+		if onPorts == 0 || onPorts != len(long) {
+			t.Errorf("%d of %d tests had NVLink between nodes turned off", onPorts, len(long))
+		}
+	})
 }
 
 func TestUndisturbedAcceptanceHasNoLongRounds(t *testing.T) {

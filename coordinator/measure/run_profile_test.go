@@ -71,6 +71,8 @@ func TestProfileChoosesTheTest(t *testing.T) {
 		},
 			intra + ", nccl cuda intra reduce 4x1024K"},
 		{"-f", both[:1], func(f *Freedom) { f.SizeFactor = 64 }, "nccl cuda intra all_reduce 4x1K, nccl cuda intra all_reduce 4x64K, " + intra},
+		{"-f 2 steps over the limit's size", both[:1], func(f *Freedom) { f.SizeFactor, f.OnNCCL.Sizes = 2, []int64{768 << 10} },
+			"nccl cuda intra all_reduce 4x768K, " + intra},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := freeRun(t, c.limits...)
@@ -87,6 +89,16 @@ func TestProfileChoosesTheTest(t *testing.T) {
 		sim.GPUs.NoNCCL = []int{2}
 		if got := testsOfRun(t.Context(), t, sim, o); got != unchosenTest {
 			t.Errorf("measured %s", got)
+		}
+	})
+}
+
+func TestChoiceForAMachineHasAllItsGPUs(t *testing.T) {
+	simulate(t, "four GPUs", func(t *testing.T) {
+		sim, o := freeRun(t, intraOnNCCL)
+		sim.Nodes = 1
+		if choice, err := ChooseForMachine(t.Context(), setupOn(sim, t.Output()), o, nil); err != nil || choice.GPUs != 4 {
+			t.Errorf("%d GPUs, %v", choice.GPUs, err)
 		}
 	})
 }

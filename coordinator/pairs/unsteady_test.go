@@ -153,3 +153,38 @@ func TestBandwidthIsBytesOverTime(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedPortDoesNotHideAnUnsteadyOne(t *testing.T) {
+	always := slowWhen(0.5, port{1, 0}.isEndOf, func(float64) bool { return true })
+	forAMinute := slowWhen(0.5, port{1, 1}.isEndOf, func(now float64) bool { return now > 10 && now < 70 })
+	r, _ := judgeOverTime(t, 8, 2, func(s Sample, now float64) float64 { return always(s, now) * forAMinute(s, now) })
+	got := map[string]record.Verdict{}
+	for _, c := range r.Culprits {
+		got[c.Subject()] = c.Verdict
+	}
+	if len(got) != 2 || got["n1 rail 0"] != record.Fail || got["n1 rail 1"] != record.Warn {
+		t.Errorf("%v, want a failure of rail 0 and a warning for rail 1", got)
+	}
+}
+
+func TestLaterDipsReplaceNoWorseFinding(t *testing.T) {
+	for _, c := range []struct {
+		earlier, later record.Verdict
+		earlierGBps    float64
+		want           record.Verdict
+		culprits       int
+	}{
+		{record.Fail, record.Warn, 20, record.Fail, 2},
+		{record.Warn, record.Warn, 20, record.Warn, 1},
+		{record.Warn, record.Fail, 20, record.Fail, 1},
+		{record.Fail, record.Fail, FailedGBps, record.Fail, 2}, // dips do not explain a transfer that failed
+	} {
+		slow := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.earlier, GBps: c.earlierGBps}
+		unsteady := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.later, GBps: 24, Unsteady: &Dips{Slow: 9, Tests: 40}}
+		earlier := &Report{Culprits: []Culprit{slow}}
+		r := earlier.WithPortsOf(&Report{Culprits: []Culprit{unsteady}})
+		if r.Verdict() != c.want || len(r.Culprits) != c.culprits {
+			t.Errorf("%+v: %s with %d culprits", c, r.Verdict(), len(r.Culprits))
+		}
+	}
+}
