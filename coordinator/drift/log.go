@@ -55,6 +55,8 @@ type Failure struct {
 	At    time.Time `json:"at"`
 	What  string    `json:"what"`
 	round int       // -1 if no round could begin
+
+	CaseRefused bool `json:"-"` // see record.ErrorRefused
 }
 
 // maxFailures is the number of failures that are kept.
@@ -75,14 +77,16 @@ func (l *Log) Begin(at time.Time) { l.at = append(l.at, at) }
 func (l *Log) Rounds() int { return len(l.at) }
 
 // Fail records a failure in the current round.
-func (l *Log) Fail(at time.Time, what string) { l.fail(at, what, len(l.at)-1) }
+func (l *Log) Fail(at time.Time, what string) {
+	l.fail(Failure{At: at, What: what, round: len(l.at) - 1})
+}
 
 // Refuse records that a round could not begin.
-func (l *Log) Refuse(at time.Time, what string) { l.fail(at, what, -1) }
+func (l *Log) Refuse(at time.Time, what string) { l.fail(Failure{At: at, What: what, round: -1}) }
 
-func (l *Log) fail(at time.Time, what string, round int) {
+func (l *Log) fail(f Failure) {
 	if len(l.failed) < maxFailures {
-		l.failed = append(l.failed, Failure{at, what, round})
+		l.failed = append(l.failed, f)
 	}
 }
 
@@ -130,7 +134,7 @@ func (l *Log) Add(key string, r record.Result) {
 	wrong := r.HasWrongData()
 	switch {
 	case r.Error != "":
-		l.Fail(r.Time, r.Error)
+		l.fail(Failure{At: r.Time, What: r.Error, round: len(l.at) - 1, CaseRefused: r.ErrorKind == record.ErrorRefused})
 	case wrong:
 		l.Fail(r.Time, "wrong data: "+r.Op+" "+r.Scope)
 	default:

@@ -188,11 +188,8 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 			}
 		}
 	}
-	for _, f := range r.Failed {
-		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Fail,
-			Subject: "validation and transfers under load", Got: f.What, Want: "no failures",
-			Remedy: "run busbw selftest on the nodes, and check their ECC and Xid errors and their ports' error counters"})
-		break
+	if len(r.Failed) > 0 {
+		out = append(out, soakFailure(r.Failed))
 	}
 	switch {
 	case len(out) > 0:
@@ -208,6 +205,17 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 			Remedy: "use a longer --soak"})
 	}
 	return out
+}
+
+// soakFailure reports the first failure of a test that ran, or else the first refusal, which says nothing about the hardware.
+func soakFailure(all []drift.Failure) record.Finding {
+	f := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Subject: "validation and transfers under load", Want: "no failures"}
+	if i := slices.IndexFunc(all, func(x drift.Failure) bool { return !x.CaseRefused }); i >= 0 {
+		f.Got, f.Remedy = all[i].What, "run busbw selftest on the nodes, and check their ECC and Xid errors and their ports' error counters"
+	} else {
+		f.Got, f.Remedy = all[0].What, "the nodes cannot run this test as they are set up; if they lack memory, use a smaller --bytes"
+	}
+	return f
 }
 
 // slowdownFindings returns a failure for each part of a slowdown.

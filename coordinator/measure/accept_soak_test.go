@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/record"
@@ -38,6 +39,21 @@ func TestSoakCountsOnlyLoad(t *testing.T) {
 				t.Errorf("%s after %s under load; the report says %s", got.Verdict, sim.Load[0], stated)
 			}
 		})
+	}
+}
+
+func TestRefusalInTheSoakNeitherBlamesNorExcusesHardware(t *testing.T) {
+	log := drift.NewLog()
+	for _, c := range []struct{ text, kind, remedy string }{
+		{"too little memory", record.ErrorRefused, "--bytes"},
+		{"a transfer failed", "", "Xid"},
+	} {
+		log.Begin(time.Now())
+		log.Add("case", record.Result{Error: c.text, ErrorKind: c.kind})
+		f := soakFindings(log.Judge(), time.Minute)[0]
+		if f.Verdict != record.Fail || f.Got != c.text || !strings.Contains(f.Remedy, c.remedy) {
+			t.Errorf("after %q: %s, %q, %q", c.text, f.Verdict, f.Got, f.Remedy)
+		}
 	}
 }
 
