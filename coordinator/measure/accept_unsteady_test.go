@@ -248,6 +248,49 @@ func TestCollectiveOverAllNodesIsRepeated(t *testing.T) {
 	}
 }
 
+// The part is fast in the pair stage and in the repeat of a slow collective, but slow in all pair tests that follow.
+func TestPartThatIsSlowInAllLongRounds(t *testing.T) {
+	port := func(from, to, rail int) bool { return rail == 4 && (from == 1 || to == 1) }
+	for _, c := range []struct {
+		part   string
+		has    func(from, to, rail int) bool
+		nodes  int
+		failed int
+	}{
+		{"port of two nodes", port, 2, 0},
+		{"port of four nodes", port, 4, 1},
+		{"path", func(from, to, rail int) bool { return rail == 4 && from+to == 1 }, 4, 0},
+		{"rail", func(_, _, rail int) bool { return rail == 4 }, 4, 0},
+		{"every pair", func(_, _, _ int) bool { return true }, 2, 0},
+	} {
+		simulate(t, c.part, func(t *testing.T) {
+			f := newChangingFabric(t, c.nodes, 1)
+			healthy, until, inLongRounds := f.GPUs.Busbw, 0.0, false
+			f.GPUs.Busbw = func(ring []int, groups int) float64 {
+				if len(ring) == f.Nodes {
+					until = cmp.Or(until, f.seconds()+5)
+				}
+				return healthy(ring, groups)
+			}
+			f.Fail = func(c simcluster.Command) error {
+				inLongRounds = until > 0 && c.Kind == launch.KindStreamStop
+				return nil
+			}
+			f.share = func(from, to, rail int) float64 {
+				if c.has(from, to, rail) && (f.seconds() < until || inLongRounds) {
+					return 0.5
+				}
+				return 1
+			}
+			got := f.accept(t)
+			statuses := statusLetters(got.Report)
+			if got.OK() || strings.Count(statuses, "f") != c.failed || !strings.Contains(got.Conclusion.Next, "--long-rounds 48") {
+				t.Errorf("statuses %s; want no acceptance, %d failed, and a long re-test:\n%s", statuses, c.failed, screenOf(t, got.Report))
+			}
+		})
+	}
+}
+
 // Without queue pairs, NCCL measures the pairs. Over NVLink, it would clear ports that it has not used.
 func TestLongRoundsOfARackUseTheNetwork(t *testing.T) {
 	simulate(t, "after a slow collective", func(t *testing.T) {

@@ -95,6 +95,7 @@ type Report struct {
 	Open    *OpenPairs       `json:"-"`                          // nil if there are none
 
 	longRounds int    // see LongRounds
+	slowLater  bool   // a part was slow only in a later test
 	partial    bool   // some ports were measured only under contention, or with conflicting results
 	judged     *Table // the samples by which the nodes were judged; nil: all
 }

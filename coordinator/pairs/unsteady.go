@@ -66,7 +66,7 @@ func (r *Report) LongRounds() int { return r.longRounds }
 
 // HasUnsteady reports whether a part is slow only at times.
 func (r *Report) HasUnsteady() bool {
-	return slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil })
+	return r.slowLater || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil })
 }
 
 // flagUnsteady flags the ports that dip too often for chance, and decides whether more long rounds are needed.
@@ -250,17 +250,29 @@ func (r *Report) replaceWith(c Culprit) {
 	r.Culprits = slices.DeleteFunc(r.Culprits, func(o Culprit) bool {
 		return c.explains(&o) && (c.Verdict == record.Fail || o.Verdict != record.Fail)
 	})
+	r.add(c)
+}
+
+func (r *Report) add(c Culprit) {
 	r.Culprits, r.Good = append(r.Culprits, c), slices.DeleteFunc(r.Good, c.implicates)
 	r.sortCulprits()
 }
 
-// WithPortsOf returns r with the slow and unsteady ports of a later test of its nodes.
-func (r *Report) WithPortsOf(later *Report) *Report {
+// WithCulpritsOf returns r with the slow and unsteady parts of a later test of its nodes.
+func (r *Report) WithCulpritsOf(later *Report) *Report {
 	both := *r
 	both.Culprits, both.Good = slices.Clone(r.Culprits), slices.Clone(r.Good)
 	for _, c := range later.Culprits {
-		if c.Unsteady != nil || c.isInOneNode() && c.Verdict == record.Fail {
+		isSame := func(o Culprit) bool { return o.established() && o.Subject() == c.Subject() }
+		isNew := c.established() && !slices.ContainsFunc(r.Culprits, isSame)
+		both.slowLater = both.slowLater || isNew
+		switch {
+		case c.Unsteady != nil || c.isInOneNode() && c.Verdict == record.Fail:
 			both.replaceWith(c)
+		case isNew:
+			c.Try = nil // its probes are those of the later table
+			c.Why = append(slices.Clone(c.Why), "slow in the long rounds, but not in the pair stage")
+			both.add(c)
 		}
 	}
 	both.Notes = sliceutil.Distinct(slices.Concat(r.Notes, later.Notes))

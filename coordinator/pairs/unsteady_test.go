@@ -182,7 +182,7 @@ func TestLaterDipsReplaceNoWorseFinding(t *testing.T) {
 		slow := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.earlier, GBps: c.earlierGBps}
 		unsteady := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.later, GBps: 24, Unsteady: &Dips{Slow: 9, Tests: 40}}
 		earlier := &Report{Culprits: []Culprit{slow}}
-		r := earlier.WithPortsOf(&Report{Culprits: []Culprit{unsteady}})
+		r := earlier.WithCulpritsOf(&Report{Culprits: []Culprit{unsteady}})
 		if r.Verdict() != c.want || len(r.Culprits) != c.culprits {
 			t.Errorf("%+v: %s with %d culprits", c, r.Verdict(), len(r.Culprits))
 		}
