@@ -244,6 +244,10 @@ func TestCollectiveOverAllNodesIsRepeated(t *testing.T) {
 			if got := f.accept(t); got.Verdict != want {
 				t.Errorf("want %s:\n%s", want, screenOf(t, got.Report))
 			}
+			const usualTests = 2 * 9 // of the pair stage, and before the long rounds
+			if long := f.Commands[launch.KindStreamStart] - usualTests; want == record.Pass && long < pairs.MinLongRounds {
+				t.Errorf("a fast repeat was believed after only %d long tests", long)
+			}
 		})
 	}
 }
