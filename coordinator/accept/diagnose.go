@@ -273,8 +273,11 @@ func (in *Input) typical(c *pairs.Culprit) float64 {
 	return 0
 }
 
-// loopbackOf returns the loopback test of a culprit's port, or nil if it was not tested.
+// loopbackOf returns the loopback test of a culprit's port, or nil if it was not tested while it was slow.
 func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
+	if c.BecameSlow() {
+		return nil
+	}
 	rail, hasOnePort := 0, len(sliceutil.Distinct(in.index().ports[c.Nodes[0]])) == 1
 	if len(c.Rails) == 1 {
 		rail = c.Rails[0]

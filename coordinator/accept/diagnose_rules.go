@@ -29,6 +29,7 @@ const (
 	ncclOrFabric
 
 	unsteadyPort
+	portBecameSlow
 	portRate
 	cableWithErrors
 	cableWithLatency
@@ -40,6 +41,7 @@ const (
 	nodeOrUplinks
 
 	oneMachine
+	allBecameSlow
 	tcpInsteadOfRDMA
 	slowerInterface
 	everySlot
@@ -150,6 +152,8 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 		return cableWithErrors, high, errors
 	case errors != nil:
 		return cableWithErrors, medium, errors
+	case d.culprit.BecameSlow():
+		return portBecameSlow, medium, nil
 	case setting != nil && !d.isFastAlone():
 		return tuning, medium, setting
 	case d.behindUplinks:
@@ -230,6 +234,8 @@ func (d *diagnosis) causeOfAllPairs() (reason, string) {
 		return gpuDirectPath, high
 	case d.culprit.OneMachine:
 		return oneMachine, low
+	case d.culprit.BecameSlow():
+		return allBecameSlow, medium
 	case d.overTCP == limitForRDMA:
 		return tcpInsteadOfRDMA, high
 	case d.fasterInterface != "":

@@ -185,7 +185,9 @@ func (in *Input) withFailedRate(m record.Measured, node string, lv pairs.Level) 
 	for i := range in.Pairs.Culprits {
 		c := &in.Pairs.Culprits[i]
 		isSlower := lv.Covers(c) && c.GBps > 0 && c.GBps < m.Value
-		if (c.Verdict != record.Fail && c.Unsteady == nil) || !isSlower || !blames(c, node) {
+		varies := c.Unsteady != nil || c.BecameSlow()
+		mayBeOwn := blames(c, node) || varies && c.Kind == pairs.Undecided && slices.Contains(c.Nodes, node)
+		if (c.Verdict != record.Fail && !varies) || !isSlower || !mayBeOwn {
 			continue
 		}
 		if isOwn := c.Kind == pairs.Port || c.Kind == pairs.Node; isOwn || m.Value >= m.Limit {

@@ -21,6 +21,8 @@ type sharing struct {
 	nodes  int // whose worker answered
 	paired int // that took part in the tests between nodes
 	trials map[trialKey]*trial
+
+	becameSlow bool // a rail or all pairs had reached the limit that they then missed, so it is not too high
 }
 
 // A trialKey is equal for the findings of one check or speed test, on all nodes and devices.
@@ -94,6 +96,9 @@ func lowestLikePeers(rates []float64, limit float64) float64 {
 // newSharing compares the findings of the input's nodes.
 func (in *Input) newSharing(lists ...[]record.Finding) *sharing {
 	s := &sharing{trials: map[trialKey]*trial{}}
+	s.becameSlow = in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
+		return c.BecameSlow() && c.Verdict == record.Fail && (c.Kind == pairs.All || c.Kind == pairs.Leaf)
+	})
 	silent := map[string]bool{} // has every node
 	forEach(lists, func(f *record.Finding) {
 		silent[f.Node] = silent[f.Node] || f.Verdict == record.Fail && (f.ID == findingid.Member || f.ID == findingid.NodeAnswer)
@@ -323,14 +328,16 @@ func (s *sharing) summary() string {
 		return fmt.Sprintf("%s %s; suspect a setting", who, what[0])
 	}
 	what = append(what, "miss "+countInWords(limits, "limit"))
-	by, limit := "by", "limit"
-	if limits > 1 {
-		limit = "limits"
+	by, suspect := "by", "a setting or the limit"
+	if s.becameSlow && len(checks) == 0 {
+		suspect = "other traffic, or a fault under load"
+	} else if limits > 1 {
+		suspect = "a setting or the limits"
 	}
 	if limits > 1 || anyLikePeers {
 		by = "by up to"
 	}
-	return fmt.Sprintf("%s %s %s %s; suspect a setting or the %s", who, strings.Join(what, " and "), by, textfmt.Percent(worst), limit)
+	return fmt.Sprintf("%s %s %s %s; suspect %s", who, strings.Join(what, " and "), by, textfmt.Percent(worst), suspect)
 }
 
 func countInWords(n int, noun string) string {

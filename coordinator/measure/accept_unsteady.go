@@ -41,7 +41,7 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 		p.opts.withoutMNNVL = len(a.racksWithPorts(members)) > 0
 	})
 	if report != nil {
-		a.input.Pairs = a.input.Pairs.WithCulpritsOf(report)
+		a.input.Pairs = a.input.Pairs.WithFindingsOf(report)
 	}
 	return a.pathError(s.path, err)
 }

@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -252,44 +253,111 @@ func TestCollectiveOverAllNodesIsRepeated(t *testing.T) {
 	}
 }
 
-// The part is fast in the pair stage and in the repeat of a slow collective, but slow in all pair tests that follow.
+// slowLate halves a part during the first collective over all nodes, but not in its repeat. It returns whether the pair tests
+// that follow have begun.
+func (f *changingFabric) slowLate(has func(from, to, rail int) bool, staysSlow bool) (isLate func() bool) {
+	healthy, until, inLongRounds := f.GPUs.Busbw, 0.0, false
+	f.GPUs.Busbw = func(ring []int, groups int) float64 {
+		if len(ring) == f.Nodes {
+			until = cmp.Or(until, f.seconds()+5)
+		}
+		return healthy(ring, groups)
+	}
+	f.Fail = func(c simcluster.Command) error {
+		inLongRounds = until > 0 && c.Kind == launch.KindStreamStop
+		return nil
+	}
+	f.share = func(from, to, rail int) float64 {
+		if has(from, to, rail) && (f.seconds() < until || inLongRounds && staysSlow) {
+			return 0.5
+		}
+		return 1
+	}
+	return func() bool { return until > 0 }
+}
+
+// shareOneNIC gives each node two GPUs and one port.
+func (f *changingFabric) shareOneNIC(t *testing.T) {
+	f.Ranks, f.TopologyOf, f.PortOf = 2, newCluster(t, f.Nodes, 2).TopologyOf, func(_, _ int) int { return 0 }
+	_, o := gpuAcceptance(t, f.Nodes, 2,
+		"limits: [{test: all_reduce, scope: global, engine: nccl, at_least: 300, unit: GB/s, source: a test}]")
+	f.opts.Profile, f.opts.MinGBps, f.opts.MinBothGBps = o.Profile, 45, 45
+}
+
+func everyPair(_, _, _ int) bool { return true }
+
+// portCell returns the one-way rate of a node's slowest port, as the certificate has it.
+func portCell(got *AcceptResult, node int) *record.NodeCell {
+	table := got.NodeTable
+	column := slices.IndexFunc(table.Tests, func(x record.NodeTest) bool { return x.ID == record.PortOneWayTest })
+	row := slices.IndexFunc(table.Rows, func(r record.NodeRow) bool { return r.Node == simcluster.Host(node) })
+	return table.Rows[row].Cells[column]
+}
+
 func TestPartThatIsSlowInAllLongRounds(t *testing.T) {
 	port := func(from, to, rail int) bool { return rail == 4 && (from == 1 || to == 1) }
+	node := func(from, to, _ int) bool { return from == 1 || to == 1 }
 	for _, c := range []struct {
-		part   string
-		has    func(from, to, rail int) bool
-		nodes  int
-		failed int
+		part          string
+		has           func(from, to, rail int) bool
+		nodes, failed int
+		oneNIC        bool
+		portIsFast    bool // with some partner
 	}{
-		{"port of two nodes", port, 2, 0},
-		{"port of four nodes", port, 4, 1},
-		{"path", func(from, to, rail int) bool { return rail == 4 && from+to == 1 }, 4, 0},
-		{"rail", func(_, _, rail int) bool { return rail == 4 }, 4, 0},
-		{"every pair", func(_, _, _ int) bool { return true }, 2, 0},
+		{part: "port of two nodes", has: port, nodes: 2},
+		{part: "port of four nodes", has: port, nodes: 4, failed: 1},
+		{part: "shared port of two nodes", has: node, nodes: 2, oneNIC: true},
+		{part: "shared port of four nodes", has: node, nodes: 4, failed: 1, oneNIC: true},
+		{part: "path", has: func(from, to, rail int) bool { return rail == 4 && from+to == 1 }, nodes: 4, portIsFast: true},
+		{part: "rail", has: func(_, _, rail int) bool { return rail == 4 }, nodes: 4},
+		{part: "every pair", has: everyPair, nodes: 2},
+		{part: "every pair of four nodes", has: everyPair, nodes: 4},
 	} {
 		simulate(t, c.part, func(t *testing.T) {
 			f := newChangingFabric(t, c.nodes, 1)
-			healthy, until, inLongRounds := f.GPUs.Busbw, 0.0, false
-			f.GPUs.Busbw = func(ring []int, groups int) float64 {
-				if len(ring) == f.Nodes {
-					until = cmp.Or(until, f.seconds()+5)
+			if c.oneNIC {
+				f.shareOneNIC(t)
+			}
+			f.slowLate(c.has, true)
+			got := f.accept(t)
+			t.Log(screenOf(t, got.Report))
+			statuses := statusLetters(got.Report)
+			if got.OK() || strings.Count(statuses, "f") != c.failed || !strings.Contains(got.Conclusion.Next, "--long-rounds 48") {
+				t.Errorf("statuses %s; want no acceptance, %d failed, and a long re-test", statuses, c.failed)
+			}
+			if cell := portCell(got, 1); (cell.Value > 0.6*simcluster.LineRate) != c.portIsFast {
+				t.Errorf("the table has %+v", cell)
+			}
+			if strings.Contains(screenOf(t, got.Report), "suspect a setting") {
+				t.Error("a limit that was reached before is in doubt")
+			}
+			for _, d := range got.Diagnoses {
+				if !strings.Contains(d.Cause, "fast in the pair stage") || strings.Contains(fmt.Sprint(d.Not), "loopback") {
+					t.Errorf("explained as a constant fault: %s; %s", d.Cause, d.Not)
 				}
-				return healthy(ring, groups)
 			}
-			f.Fail = func(c simcluster.Command) error {
-				inLongRounds = until > 0 && c.Kind == launch.KindStreamStop
-				return nil
-			}
-			f.share = func(from, to, rail int) float64 {
-				if c.has(from, to, rail) && (f.seconds() < until || inLongRounds) {
-					return 0.5
+		})
+	}
+}
+
+func TestUplinkThatIsFullOnlyInTheLongRounds(t *testing.T) {
+	for ratio, want := range map[float64]record.Verdict{0: record.Warn, 1: record.Fail} {
+		simulate(t, fmt.Sprint("--max-oversubscription ", ratio), func(t *testing.T) {
+			f := newChangingFabric(t, 4, 1)
+			f.oversubscription()
+			shared, isLate := f.Contention, f.slowLate(everyPair, false)
+			f.Contention = func(from, to int, running [][2]int) float64 {
+				if isLate() {
+					return shared(from, to, running)
 				}
 				return 1
 			}
+			f.opts.MaxOversubscription = ratio
 			got := f.accept(t)
-			statuses := statusLetters(got.Report)
-			if got.OK() || strings.Count(statuses, "f") != c.failed || !strings.Contains(got.Conclusion.Next, "--long-rounds 48") {
-				t.Errorf("statuses %s; want no acceptance, %d failed, and a long re-test:\n%s", statuses, c.failed, screenOf(t, got.Report))
+			t.Log(screenOf(t, got.Report))
+			found := sliceutil.Filter(got.Findings(), func(x record.Finding) bool { return x.ID == findingid.Oversubscription })
+			if len(found) != 1 || found[0].Verdict != want || got.Verdict != want || strings.Contains(statusLetters(got.Report), "f") {
+				t.Errorf("%s with %+v; want %s of the uplinks alone", got.Verdict, found, want)
 			}
 		})
 	}

@@ -257,24 +257,3 @@ func (r *Report) add(c Culprit) {
 	r.Culprits, r.Good = append(r.Culprits, c), slices.DeleteFunc(r.Good, c.implicates)
 	r.sortCulprits()
 }
-
-// WithCulpritsOf returns r with the slow and unsteady parts of a later test of its nodes.
-func (r *Report) WithCulpritsOf(later *Report) *Report {
-	both := *r
-	both.Culprits, both.Good = slices.Clone(r.Culprits), slices.Clone(r.Good)
-	for _, c := range later.Culprits {
-		isSame := func(o Culprit) bool { return o.established() && o.Subject() == c.Subject() }
-		isNew := c.established() && !slices.ContainsFunc(r.Culprits, isSame)
-		both.slowLater = both.slowLater || isNew
-		switch {
-		case c.Unsteady != nil || c.isInOneNode() && c.Verdict == record.Fail:
-			both.replaceWith(c)
-		case isNew:
-			c.Try = nil // its probes are those of the later table
-			c.Why = append(slices.Clone(c.Why), "slow in the long rounds, but not in the pair stage")
-			both.add(c)
-		}
-	}
-	both.Notes = sliceutil.Distinct(slices.Concat(r.Notes, later.Notes))
-	return &both
-}

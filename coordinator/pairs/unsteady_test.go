@@ -166,25 +166,3 @@ func TestFailedPortDoesNotHideAnUnsteadyOne(t *testing.T) {
 		t.Errorf("%v, want a failure of rail 0 and a warning for rail 1", got)
 	}
 }
-
-func TestLaterDipsReplaceNoWorseFinding(t *testing.T) {
-	for _, c := range []struct {
-		earlier, later record.Verdict
-		earlierGBps    float64
-		want           record.Verdict
-		culprits       int
-	}{
-		{record.Fail, record.Warn, 20, record.Fail, 2},
-		{record.Warn, record.Warn, 20, record.Warn, 1},
-		{record.Warn, record.Fail, 20, record.Fail, 1},
-		{record.Fail, record.Fail, FailedGBps, record.Fail, 2}, // dips do not explain a transfer that failed
-	} {
-		slow := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.earlier, GBps: c.earlierGBps}
-		unsteady := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.later, GBps: 24, Unsteady: &Dips{Slow: 9, Tests: 40}}
-		earlier := &Report{Culprits: []Culprit{slow}}
-		r := earlier.WithCulpritsOf(&Report{Culprits: []Culprit{unsteady}})
-		if r.Verdict() != c.want || len(r.Culprits) != c.culprits {
-			t.Errorf("%+v: %s with %d culprits", c, r.Verdict(), len(r.Culprits))
-		}
-	}
-}

@@ -1,0 +1,61 @@
+package pairs
+
+import (
+	"testing"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+)
+
+func TestEachPartKeepsItsWorseVerdict(t *testing.T) {
+	parts := map[string]*Culprit{
+		"port": {Kind: Port, Nodes: []string{"a"}, Rails: []int{4}}, "node": {Kind: Node, Nodes: []string{"a"}},
+		"path": {Kind: Path, Nodes: []string{"a", "b"}}, "one of two": {Kind: Undecided, Nodes: []string{"a", "b"}},
+		"rail": {Kind: Leaf, Rails: []int{4}}, "uplink": {Kind: Uplink, Leaf: "A"}, "all": {Kind: All}, "fabric": nil,
+	}
+	reportOf := func(part *Culprit, v record.Verdict) *Report {
+		r := &Report{Good: []string{"c"}}
+		if part == nil {
+			r.Fabric = []record.Finding{{ID: findingid.Oversubscription, Verdict: v}}
+		} else if v != record.Pass {
+			r.Culprits = []Culprit{*part}
+			r.Culprits[0].Verdict, r.Culprits[0].GBps = v, 20
+		}
+		return r
+	}
+	rising := []record.Verdict{record.Pass, record.Warn, record.Fail}
+	for name, part := range parts {
+		for i, first := range rising {
+			for j, later := range rising {
+				before := reportOf(part, first)
+				r := before.WithFindingsOf(reportOf(part, later))
+				if r.Verdict() != rising[max(i, j)] || len(r.Findings()) > 1 || r.HasUnsteady() != (j > i) || before.Verdict() != first {
+					t.Errorf("%s, %s then %s: %s with %d findings, unsteady %t",
+						name, first, later, r.Verdict(), len(r.Findings()), r.HasUnsteady())
+				}
+			}
+		}
+	}
+}
+
+func TestLaterDipsReplaceNoWorseFinding(t *testing.T) {
+	for _, c := range []struct {
+		earlier, later record.Verdict
+		earlierGBps    float64
+		want           record.Verdict
+		culprits       int
+	}{
+		{record.Fail, record.Warn, 20, record.Fail, 2},
+		{record.Warn, record.Warn, 20, record.Warn, 1},
+		{record.Warn, record.Fail, 20, record.Fail, 1},
+		{record.Fail, record.Fail, FailedGBps, record.Fail, 2}, // dips do not explain a transfer that failed
+	} {
+		slow := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.earlier, GBps: c.earlierGBps}
+		unsteady := Culprit{Kind: Port, Nodes: []string{"a"}, Verdict: c.later, GBps: 24, Unsteady: &Dips{Slow: 9, Tests: 40}}
+		earlier := &Report{Culprits: []Culprit{slow}}
+		r := earlier.WithFindingsOf(&Report{Culprits: []Culprit{unsteady}})
+		if r.Verdict() != c.want || len(r.Culprits) != c.culprits {
+			t.Errorf("%+v: %s with %d culprits", c, r.Verdict(), len(r.Culprits))
+		}
+	}
+}
