@@ -107,6 +107,7 @@ func (b *Bench) takeCaseReplies(c Case, body launch.CaseBody, replies []launch.C
 		switch {
 		case r.Refused != "" && r.Occupied:
 			res.Error = fmt.Sprintf("node %s: %s; nvidia-smi lists the processes that occupy its memory", b.Nodes[i].Host, r.Refused)
+			res.ErrorKind = record.ErrorOccupied
 			return nil
 		case r.Refused != "":
 			res.Error, res.ErrorKind = fmt.Sprintf("node %s: %s", b.Nodes[i].Host, r.Refused), record.ErrorRefused

@@ -56,7 +56,7 @@ type Failure struct {
 	What  string    `json:"what"`
 	round int       // -1 if no round could begin
 
-	CaseRefused bool `json:"-"` // see record.ErrorRefused
+	Kind string `json:"-"` // see record.Result.ErrorKind
 }
 
 // maxFailures is the number of failures that are kept.
@@ -134,7 +134,7 @@ func (l *Log) Add(key string, r record.Result) {
 	wrong := r.HasWrongData()
 	switch {
 	case r.Error != "":
-		l.fail(Failure{At: r.Time, What: r.Error, round: len(l.at) - 1, CaseRefused: r.ErrorKind == record.ErrorRefused})
+		l.fail(Failure{At: r.Time, What: r.Error, round: len(l.at) - 1, Kind: r.ErrorKind})
 	case wrong:
 		l.Fail(r.Time, "wrong data: "+r.Op+" "+r.Scope)
 	default:

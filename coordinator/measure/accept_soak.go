@@ -195,11 +195,12 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 	case len(out) > 0:
 	case r.HasEnoughRounds():
 		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Pass, Subject: "performance under load", Got: r.NoChangeText()})
+	case load == 0:
+		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Unknown,
+			Subject: "performance under load", Got: "the soak ended too early to judge it", Want: "no slowdown"})
 	default:
-		if r.Rounds > 0 {
-			out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Pass, Subject: "validation and transfers under load",
-				Got: fmt.Sprintf("nothing failed in %s over %s", textfmt.Count(r.Rounds, "round"), over)})
-		}
+		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Pass, Subject: "validation and transfers under load",
+			Got: fmt.Sprintf("nothing failed in %s over %s", textfmt.Count(r.Rounds, "round"), over)})
 		out = append(out, record.Finding{ID: findingid.Soak, Verdict: record.Unknown,
 			Subject: "performance under load", Got: r.NoChangeText(), Want: "no slowdown",
 			Remedy: "use a longer --soak"})
@@ -210,9 +211,13 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 // soakFailure reports the first failure of a test that ran, or else the first refusal, which says nothing about the hardware.
 func soakFailure(all []drift.Failure) record.Finding {
 	f := record.Finding{ID: findingid.Soak, Verdict: record.Fail, Subject: "validation and transfers under load", Want: "no failures"}
-	if i := slices.IndexFunc(all, func(x drift.Failure) bool { return !x.CaseRefused }); i >= 0 {
+	hasRun := func(x drift.Failure) bool { return x.Kind != record.ErrorRefused && x.Kind != record.ErrorOccupied }
+	switch i := slices.IndexFunc(all, hasRun); {
+	case i >= 0:
 		f.Got, f.Remedy = all[i].What, "run busbw selftest on the nodes, and check their ECC and Xid errors and their ports' error counters"
-	} else {
+	case all[0].Kind == record.ErrorOccupied:
+		f.Got, f.Remedy = all[0].What, "test again when no other process uses the GPUs"
+	default:
 		f.Got, f.Remedy = all[0].What, "the nodes cannot run this test as they are set up; if they lack memory, use a smaller --bytes"
 	}
 	return f

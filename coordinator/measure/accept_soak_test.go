@@ -14,7 +14,9 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // A suspension is not load, whether the launch survives it or not.
@@ -54,6 +56,40 @@ func TestRefusalInTheSoakNeitherBlamesNorExcusesHardware(t *testing.T) {
 		if f.Verdict != record.Fail || f.Got != c.text || !strings.Contains(f.Remedy, c.remedy) {
 			t.Errorf("after %q: %s, %q, %q", c.text, f.Verdict, f.Got, f.Remedy)
 		}
+	}
+}
+
+func TestOccupiedMemoryInTheSoak(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		maxCount int64 // elements that still fit
+		verdict  record.Verdict
+		remedy   string
+	}{
+		{"the message does not fit", 1 << 27, record.Fail, "test again when no other process uses the GPUs"},
+		{"no round ends", 0, record.Unknown, ""},
+	} {
+		simulate(t, c.name, func(t *testing.T) {
+			sim, o := gpuAcceptance(t, 2, 2, "")
+			o.Soak = time.Minute
+			isOccupied := c.maxCount == 0 // from the start, so that the soak cannot even measure its paths
+			sim.EditReply = func(command simcluster.Command, _ int, reply any) any {
+				switch reply.(type) {
+				case launch.GPUBurnReply:
+					isOccupied = true
+				case launch.CaseReply:
+					if isOccupied && command.Case.Count > c.maxCount {
+						return launch.CaseReply{Refused: "too little free memory", Occupied: true}
+					}
+				}
+				return reply
+			}
+			got := mustAccept(t, sim, o)
+			found := sliceutil.Filter(got.Findings(), func(f record.Finding) bool { return f.ID == findingid.Soak && f.Node == "" })
+			if statusLetters(got.Report) != "uu" || len(found) != 1 || found[0].Verdict != c.verdict || found[0].Remedy != c.remedy {
+				t.Errorf("statuses %s, with %+v", statusLetters(got.Report), found)
+			}
+		})
 	}
 }
 

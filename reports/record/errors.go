@@ -1,9 +1,10 @@
 package record
 
-// Values of Result.ErrorKind: the errors that a second try is likely to repeat.
+// Values of Result.ErrorKind. A second try is likely to repeat the first two.
 const (
-	ErrorHang    = "hang"    // the ranks did not finish in time, and none reported an error
-	ErrorRefused = "refused" // the nodes cannot run this case as they are set up
+	ErrorHang     = "hang"     // the ranks did not finish in time, and none reported an error
+	ErrorRefused  = "refused"  // the nodes cannot run this case as they are set up
+	ErrorOccupied = "occupied" // the case would fit in a GPU's memory, were that free
 )
 
 // P2PDisableName is the variable that avoids the commonest hang within a node.

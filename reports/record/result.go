@@ -118,7 +118,7 @@ type Result struct {
 	Source     string            `json:"source"`                 // "busbw VERSION"
 	Error      string            `json:"error,omitempty"`        // why this size has no result
 
-	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang or ErrorRefused; absent for other errors
+	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang, ErrorRefused or ErrorOccupied; absent for other errors
 	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
 }
 
