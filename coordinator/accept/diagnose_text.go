@@ -83,7 +83,7 @@ func (d *diagnosis) networkText() (cause, remedy string) {
 	case unsteadyPort:
 		return "an unsteady port: it was slow " + d.culprit.Unsteady.String(), pairs.UnsteadyRemedy
 	case portBecameSlow:
-		return "an unsteady port: it was fast in the pair stage, and slow in the long rounds", pairs.UnsteadyRemedy
+		return "an unsteady port: it was faster in earlier tests", pairs.UnsteadyRemedy
 	case portRate:
 		return "the port's rate or state: cable, module or firmware",
 			cmp.Or(d.check.Remedy, "swap the cable, then the module, then compare the firmware with a healthy node's")
@@ -113,8 +113,7 @@ func (d *diagnosis) networkText() (cause, remedy string) {
 		return "the nodes are workers on one machine: they share its CPUs, memory and loopback interface",
 			"measure between machines, or use a limit for one machine"
 	case allBecameSlow:
-		return "other traffic, or a fault under load: the pairs were fast in the pair stage, and slow in the long rounds",
-			"rule out other traffic on the network; watch the ports' pause and error counters and their temperatures under load"
+		return "other traffic, or a fault under load: the pairs were faster in earlier tests", pairs.SharedSlowdownRemedy
 	case tcpInsteadOfRDMA:
 		return "the pairs ran over TCP, which cannot reach a limit meant for RDMA",
 			"see the run's header for why RDMA was not used; busbw check examines the ports"

@@ -190,7 +190,7 @@ func (in *Input) withFailedRate(m record.Measured, node string, lv pairs.Level) 
 		if (c.Verdict != record.Fail && !varies) || !isSlower || !mayBeOwn {
 			continue
 		}
-		if isOwn := c.Kind == pairs.Port || c.Kind == pairs.Node; isOwn || m.Value >= m.Limit {
+		if isOwn := c.Kind == pairs.Port || c.Kind == pairs.Node; isOwn || varies || m.Value >= m.Limit {
 			m.Value, m.Part = c.GBps, ""
 			if len(c.Rails) == 1 {
 				m.Part = fmt.Sprintf("rail %d", c.Rails[0])

@@ -22,7 +22,7 @@ type sharing struct {
 	paired int // that took part in the tests between nodes
 	trials map[trialKey]*trial
 
-	becameSlow bool // a rail or all pairs had reached the limit that they then missed, so it is not too high
+	becameSlow bool // a rail or all pairs were faster earlier, which no setting explains
 }
 
 // A trialKey is equal for the findings of one check or speed test, on all nodes and devices.

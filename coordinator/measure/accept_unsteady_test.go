@@ -332,7 +332,7 @@ func TestPartThatIsSlowInAllLongRounds(t *testing.T) {
 				t.Error("a limit that was reached before is in doubt")
 			}
 			for _, d := range got.Diagnoses {
-				if !strings.Contains(d.Cause, "fast in the pair stage") || strings.Contains(fmt.Sprint(d.Not), "loopback") {
+				if !strings.Contains(d.Cause, "faster in earlier tests") || strings.Contains(fmt.Sprint(d.Not), "loopback") {
 					t.Errorf("explained as a constant fault: %s; %s", d.Cause, d.Not)
 				}
 			}

@@ -3,8 +3,10 @@ package pairs
 import (
 	"slices"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/straggler"
 )
 
 // WithFindingsOf returns r with what a later test of its nodes has found. Each part keeps the worse of its two verdicts.
@@ -12,7 +14,9 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 	both := *r
 	both.Culprits, both.Good, both.Fabric = slices.Clone(r.Culprits), slices.Clone(r.Good), slices.Clone(r.Fabric)
 	for _, c := range later.Culprits {
-		c.becameSlow = c.Unsteady == nil && !slices.ContainsFunc(r.Culprits, c.overlaps)
+		if c.Unsteady == nil && !c.becameSlow && !slices.ContainsFunc(r.Culprits, c.repeats) {
+			c.becameSlow, c.Why = true, append(slices.Clone(c.Why), "it was faster in the pair stage")
+		}
 		both.addLaterCulprit(c)
 	}
 	for _, f := range later.Fabric {
@@ -24,14 +28,15 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 	return &both
 }
 
-// BecameSlow reports whether the part was slow throughout a later test, but not in the first one.
+// BecameSlow reports whether the part was faster in earlier pair tests.
 func (c *Culprit) BecameSlow() bool { return c.becameSlow }
 
 func (c *Culprit) isSamePart(other Culprit) bool { return other.Subject() == c.Subject() }
 
-// overlaps reports whether c and other can be one fault.
-func (c *Culprit) overlaps(other Culprit) bool {
-	return c.isSamePart(other) || c.includes(&other) || other.includes(c)
+// repeats reports whether c can be an earlier fault that has not become worse.
+func (c *Culprit) repeats(earlier Culprit) bool {
+	overlaps := c.isSamePart(earlier) || c.includes(&earlier) || earlier.includes(c)
+	return overlaps && !straggler.SinglePair.Slow(c.GBps, earlier.GBps)
 }
 
 func (r *Report) addLaterCulprit(c Culprit) {
@@ -39,16 +44,15 @@ func (r *Report) addLaterCulprit(c Culprit) {
 		r.replaceWith(c)
 		return
 	}
-	isKnown := slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return c.isSamePart(o) && !isWorse(c.Verdict, o.Verdict) })
+	isKnown := slices.ContainsFunc(r.Culprits, func(o Culprit) bool {
+		return c.isSamePart(o) && c.repeats(o) && !isWorse(c.Verdict, o.Verdict)
+	})
 	if isKnown || !c.established() {
 		return
 	}
 	r.slowLater = true
-	r.Culprits = slices.DeleteFunc(r.Culprits, c.isSamePart)
+	r.Culprits = slices.DeleteFunc(r.Culprits, func(o Culprit) bool { return c.isSamePart(o) && !isWorse(o.Verdict, c.Verdict) })
 	c.Try = nil // its probes are those of the later table
-	if c.becameSlow {
-		c.Why = append(slices.Clone(c.Why), "slow in the long rounds, but not in the pair stage")
-	}
 	if c.isInOneNode() && c.Verdict == record.Fail {
 		r.replaceWith(c)
 	} else {
@@ -60,7 +64,10 @@ func (r *Report) addLaterFinding(f record.Finding) {
 	isSame := func(o record.Finding) bool { return o.ID == f.ID && o.Node == f.Node }
 	if isWorse(f.Verdict, record.Worst(sliceutil.Filter(r.Fabric, isSame))) {
 		r.slowLater = true
-		f.Got = "in the long rounds, " + f.Got
+		f.Got = "after the pair stage, " + f.Got
+		if f.ID == findingid.Oversubscription {
+			f.Remedy = "rule out other traffic; " + f.Remedy
+		}
 		r.Fabric = append(slices.DeleteFunc(r.Fabric, isSame), f)
 	}
 }

@@ -59,3 +59,15 @@ func TestLaterDipsReplaceNoWorseFinding(t *testing.T) {
 		}
 	}
 }
+
+func TestPartThatBecomesSlowerHasItsLaterRate(t *testing.T) {
+	at := func(gbps float64) *Report {
+		return &Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"a"}, Verdict: record.Fail, GBps: gbps}}}
+	}
+	for later, want := range map[float64]float64{23: 23, 45: 46, 47: 46} {
+		r := at(46).WithFindingsOf(at(later))
+		if c := r.Culprits[0]; len(r.Culprits) != 1 || c.GBps != want || c.BecameSlow() != (want < 46) {
+			t.Errorf("46, then %g GB/s: %+v", later, r.Culprits)
+		}
+	}
+}

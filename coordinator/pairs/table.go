@@ -61,7 +61,7 @@ type Table struct {
 	LineGBps   float64   // speed of a port; 0 if unknown
 	fullGBps   float64   // its line rate, which is less in a narrow slot
 	Bandwidth  []Sample
-	Long       []Sample // bandwidths of the long rounds, which only the rule for unsteady ports uses
+	Long       []Sample // bandwidths of the long rounds, which only flagUnsteady judges
 	Latency    []Sample // of small messages; supporting evidence that never flags a part by itself
 
 	WrongData   [][2]string // pairs that count as failed because validation failed

@@ -29,6 +29,8 @@ const (
 	maxFailChance = 0.001
 	// minOnlyShare of a failing port's dips must have slowed no other pair.
 	minOnlyShare = 0.25
+	// minCompanionShare of a port's dips with one partner make another pair as unsteady as the port.
+	minCompanionShare = 0.6
 )
 
 // UnsteadyRemedy is what to do about an unsteady port.
@@ -69,8 +71,8 @@ func (r *Report) HasUnsteady() bool {
 	return r.slowLater || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil })
 }
 
-// flagUnsteady flags the ports that dip too often for chance, and decides whether more long rounds are needed.
-func (t *Table) flagUnsteady(r *Report) {
+// flagUnsteady flags the parts that dip too often for chance or become slow, and decides whether more long rounds are needed.
+func (t *Table) flagUnsteady(r *Report, l Limits) {
 	if t.OneMachine || t.GPUs || t.history || !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Test != 0 }) {
 		return
 	}
@@ -88,20 +90,23 @@ func (t *Table) flagUnsteady(r *Report) {
 	if !slices.ContainsFunc(sets, func(p peerRounds) bool { return len(p.shares) > 0 }) {
 		t.noteVariation(r)
 	}
-	done := t.longRoundsDone()
-	t.withdrawRecovered(r, done)
+	done, transfers := t.longRoundsDone(), t.longTransfers(r)
+	isRecovering := t.withdrawRecovered(r, done)
 	named := sliceutil.Filter(ports, func(d portDips) bool { return candidates*d.chance() <= maxChance })
 	for _, d := range named {
-		isConfirmed := candidates*d.longChance() <= maxFailChance && t.isOwnFault(d)
+		isConfirmed := candidates*d.longChance() <= maxFailChance && t.isOwnFault(d) && !d.hasCompanion(transfers)
 		t.flagDips(r, d, isConfirmed, done)
 	}
-	isOpen := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil && c.Verdict != record.Fail })
+	isSlowingDown := t.flagSlowdowns(r, l, transfers, done)
+	isOpen := isRecovering || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil && c.Verdict != record.Fail })
 	if lead, ok := leadOf(ports, r.Sharing != nil && done == 0); ok && len(named) == 0 {
 		isOpen = isOpen || done == 0 || len(lead.inLongRounds().dips) > 0
 		t.noteDips(r, lead)
 	}
 	if done == 0 && len(named) > 0 || isOpen && done < MaxLongRounds {
 		r.longRounds = max(MinLongRounds, min(done+longRoundsStep, MaxLongRounds))
+	} else if isSlowingDown && done < MaxLongRounds+LastingRounds {
+		r.longRounds = done + longRoundsStep
 	}
 }
 
@@ -129,6 +134,18 @@ func (t *Table) isOwnFault(d portDips) bool {
 	}
 	rounds, only := d.rounds(), sliceutil.Count(d.dips, func(l *lag) bool { return l.isOnly })
 	return rounds[len(rounds)-1]-rounds[0] >= burstRounds && float64(only) >= minOnlyShare*float64(len(d.dips))
+}
+
+// hasCompanion reports whether another pair of the rail is slow about as often, as it would be behind the same uplink.
+func (d portDips) hasCompanion(transfers []longTransfer) bool {
+	most, slow := 0, map[railPath]int{}
+	for _, x := range transfers {
+		if x.first.Rail == d.rail && !d.isEndOf(x.first) {
+			slow[pathOf(x.first)] += len(x.slowTests())
+			most = max(most, slow[pathOf(x.first)])
+		}
+	}
+	return float64(most) >= minCompanionShare*float64(len(d.inLongRounds().dips))/LongPartners
 }
 
 // flagDips reports a port whose dips are not chance, after so many long rounds.
@@ -206,31 +223,45 @@ func (t *Table) noteVariation(r *Report) {
 	}
 }
 
-// withdrawRecovered makes a port unsteady that was flagged as always slow, but is mostly fast in the long rounds.
-func (t *Table) withdrawRecovered(r *Report, done int) {
+// withdrawRecovered makes a port unsteady that was flagged as always slow, but is mostly fast in the long rounds. It returns
+// whether another is fast only in the last of them.
+func (t *Table) withdrawRecovered(r *Report, done int) (isRecovering bool) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
-		if !c.isInOneNode() || !c.established() || c.GBps <= FailedGBps {
+		if done == 0 || !c.isInOneNode() || !c.established() || c.GBps <= FailedGBps {
 			continue
 		}
 		covers := func(s Sample) bool { return c.Covers(t, s) }
 		long := sliceutil.Filter(t.Long, covers)
-		if gbps := stats.Median(valuesOf(long)); gbps >= c.Want && straggler.SinglePair.Slow(c.GBps, gbps) {
-			isSlow := func(s Sample) bool { return straggler.SinglePair.Slow(s.Value, gbps) }
-			all := append(sliceutil.Filter(t.Bandwidth, covers), long...)
-			c.Unsteady = &Dips{Slow: sliceutil.Count(all, isSlow), Tests: len(all)}
-			c.Unsteady.Past = done >= MaxLongRounds && !slices.ContainsFunc(long, isSlow)
-			c.Verdict, c.Confidence, c.Steady = record.Warn, record.ConfidenceMedium, false
-			c.Why = append(c.Why, "not confirmed: it reached "+formatGBps(gbps)+" in the long rounds")
+		gbps := stats.Median(valuesOf(long))
+		if !t.showsRecovery(c, gbps) {
+			recent := window{LongPartners, done}.of(long)
+			isRecovering = isRecovering || t.showsRecovery(c, stats.Median(valuesOf(recent)))
+			continue
 		}
+		isSlow := func(s Sample) bool { return straggler.SinglePair.Slow(s.Value, gbps) || s.Value < (c.GBps+gbps)/2 }
+		all := append(sliceutil.Filter(t.Bandwidth, covers), long...)
+		c.Unsteady = &Dips{Slow: sliceutil.Count(all, isSlow), Tests: len(all)}
+		c.Unsteady.Past = done >= MaxLongRounds && !slices.ContainsFunc(long, isSlow)
+		c.Verdict, c.Confidence, c.Steady = record.Warn, record.ConfidenceMedium, false
+		c.Why = append(c.Why, "not confirmed: it reached "+formatGBps(gbps)+" in the long rounds")
 	}
+	return isRecovering
+}
+
+// showsRecovery reports whether a bandwidth of the long rounds clears c. Long tests can be faster for all pairs, so after a
+// small gain it must also keep up with them.
+func (t *Table) showsRecovery(c *Culprit, gbps float64) bool {
+	peers := sliceutil.Filter(t.Long, func(s Sample) bool { return s.Direction == c.Direction && c.hasRail(s.Rail) && !c.touches(t, s) })
+	keepsUp := !c.likeOthers && len(peers) > 0 && !straggler.PairBandwidth.Slow(gbps, median(valuesOf(peers)))
+	return gbps >= c.Want && (keepsUp || straggler.SinglePair.Slow(c.GBps, gbps))
 }
 
 func (c *Culprit) isInOneNode() bool { return len(c.Nodes) == 1 && (c.Kind == Port || c.Kind == Node) }
 
 // hasRailsOf reports whether all rails of other are among those of c.
 func (c *Culprit) hasRailsOf(other *Culprit) bool {
-	return c.Rails == nil || other.Rails != nil && sliceutil.All(other.Rails, func(rail int) bool { return slices.Contains(c.Rails, rail) })
+	return c.Rails == nil || other.Rails != nil && sliceutil.All(other.Rails, c.hasRail)
 }
 
 // includes reports whether c is a node or port that has an end of other.

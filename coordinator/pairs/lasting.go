@@ -1,0 +1,218 @@
+package pairs
+
+import (
+	"fmt"
+	"slices"
+
+	"busbw/reports/findingid"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/reports/straggler"
+)
+
+// Dips need peers that stay fast. The rules of this file compare each transfer of the long rounds with its own first test, so they
+// also see a loss of a whole rail, or of the only pair, and a loss that is too small for a dip.
+
+// LastingRounds is the number of long rounds in which the tests of every transfer outlast a minute of other load.
+const LastingRounds = burstRounds + LongPartners
+
+// maxSlowShare of a rail's long tests can be slow through collisions of routes (our choice).
+const maxSlowShare = 0.1
+
+// SharedSlowdownRemedy is what to do if many pairs become slow.
+const SharedSlowdownRemedy = "rule out other traffic on the network; " +
+	"watch the ports' pause and error counters and their temperatures under load"
+
+// A longTransfer is a transfer that the long rounds repeat.
+type longTransfer struct {
+	first Sample // of the usual rounds, beside the same pairs
+	long  []Sample
+	want  float64 // GB/s below which a port is slow
+}
+
+// slowTests returns the bandwidths that are clearly below that of the first test.
+func (x longTransfer) slowTests() []float64 {
+	return sliceutil.Filter(valuesOf(x.long), func(v float64) bool { return v < x.want && straggler.SinglePair.Slow(v, x.first.Value) })
+}
+
+// longTransfers leaves out those that may share a link with the other pairs of their round.
+func (t *Table) longTransfers(r *Report) (transfers []longTransfer) {
+	if len(t.Long) == 0 {
+		return nil
+	}
+	repeats := sliceutil.GroupBy(t.Long, t.units)
+	usual := map[[2]int][]Sample{}
+	for _, long := range repeats {
+		usual[t.units(long[0])] = nil
+	}
+	for _, s := range t.Bandwidth {
+		if earlier, ok := usual[t.units(s)]; ok {
+			usual[t.units(s)] = append(earlier, s)
+		}
+	}
+	for _, long := range repeats {
+		earlier := usual[t.units(long[0])]
+		level := slices.IndexFunc(r.Levels, func(lv Level) bool { return lv.Direction == long[0].Direction && lv.HasRail(long[0].Rail) })
+		if len(earlier) == 0 || level < 0 {
+			continue
+		}
+		x := longTransfer{earlier[0], long, r.Levels[level].Slow}
+		wasFasterAlone := r.Sharing != nil || straggler.PairBandwidth.Slow(x.first.Value, slices.Max(valuesOf(earlier)))
+		if x.first.Value >= x.want || !wasFasterAlone || !t.hasPeersOnRail() {
+			transfers = append(transfers, x)
+		}
+	}
+	return transfers
+}
+
+// A window is the last rounds of those that are done.
+type window struct{ last, done int }
+
+// of returns the window's part of samples that are spread evenly over the long rounds.
+func (w window) of(long []Sample) []Sample { return long[len(long)*max(0, w.done-w.last)/w.done:] }
+
+// best returns the highest bandwidth of a transfer in the window.
+func (w window) best(x longTransfer) float64 { return slices.Max(valuesOf(w.of(x.long))) }
+
+func (w window) evidence() string {
+	return fmt.Sprintf("slow throughout the last %d long rounds", w.last)
+}
+
+func (w window) isSlow(x longTransfer) bool { return w.best(x) < x.want }
+
+// hasSlowed reports whether a transfer is slow throughout the window, and slower than at first.
+func (w window) hasSlowed(x longTransfer) bool {
+	return w.done >= w.last && w.isSlow(x) && straggler.PairBandwidth.Slow(w.best(x), x.first.Value)
+}
+
+// flagSlowdowns reports what has become slow in the long rounds. It returns whether more rounds would show if a loss lasts.
+func (t *Table) flagSlowdowns(r *Report, l Limits, transfers []longTransfer, done int) (isOpen bool) {
+	if done == 0 {
+		return false
+	}
+	t.flagLasting(r, l, transfers, window{LastingRounds, done})
+	t.warnOftenSlow(r, transfers)
+	return t.isSlowingDown(r, transfers, done)
+}
+
+// flagLasting applies the rules for constant faults to the best that each transfer has reached in the window.
+func (t *Table) flagLasting(r *Report, l Limits, transfers []longTransfer, w window) {
+	view := *t
+	view.Bandwidth, view.Long, view.Latency, view.uncontended = nil, nil, nil, true
+	var slowed []Sample
+	for _, x := range transfers {
+		s := x.first
+		if s.Value = max(s.Value, w.best(x)); w.hasSlowed(x) {
+			s.Value = w.best(x)
+			slowed = append(slowed, s)
+		}
+		view.Bandwidth = append(view.Bandwidth, s)
+	}
+	if len(slowed) == 0 {
+		return
+	}
+	for _, c := range view.judge(l).Culprits {
+		if len(c.Nodes) > 0 && !slices.ContainsFunc(slowed, func(s Sample) bool { return c.touches(t, s) }) {
+			continue
+		}
+		// If other pairs of its rail have slowed too, all of its few partners may be behind one uplink.
+		mayBeShared := c.isInOneNode() && slices.ContainsFunc(slowed, func(s Sample) bool { return c.hasRail(s.Rail) && !c.touches(t, s) })
+		if mayBeShared || !c.established() {
+			c.Verdict, c.Confidence = record.Warn, record.ConfidenceMedium
+		}
+		c.becameSlow = true
+		c.Why = append(c.Why, w.evidence())
+		r.Culprits = slices.DeleteFunc(r.Culprits, c.accountsFor)
+		r.addLaterCulprit(c)
+	}
+	t.flagUnlocated(r, transfers, w)
+}
+
+// accountsFor reports whether c is a shared part with the bandwidth of a port on it. That port was only the first to show the loss.
+func (c *Culprit) accountsFor(port Culprit) bool {
+	isOnIt := port.isInOneNode() && c.hasRailsOf(&port) && (c.Kind == All || c.Kind == Leaf && slices.Contains(c.Nodes, port.Nodes[0]))
+	return isOnIt && !straggler.PairBandwidth.Slow(min(c.GBps, port.GBps), max(c.GBps, port.GBps))
+}
+
+// flagUnlocated suspects the ends of the transfers that have lost much, but whose few pairs do not show where.
+func (t *Table) flagUnlocated(r *Report, transfers []longTransfer, w window) {
+	left := sliceutil.Filter(transfers, func(x longTransfer) bool {
+		return w.hasSlowed(x) && straggler.SinglePair.Slow(w.best(x), x.first.Value) && !r.hasCulpritFor(t, x.first)
+	})
+	if len(left) == 0 {
+		return
+	}
+	var ends []string
+	for _, x := range left {
+		ends = append(ends, t.Nodes[x.first.A], t.Nodes[x.first.B])
+	}
+	slices.Sort(ends)
+	r.addLaterCulprit(Culprit{
+		Kind: Undecided, Nodes: slices.Compact(ends), Verdict: record.Warn, Confidence: record.ConfidenceLow, becameSlow: true,
+		Direction: left[0].first.Direction, GBps: w.best(left[0]), Want: left[0].want,
+		Why: []string{w.evidence()}, Decide: SharedSlowdownRemedy,
+	})
+}
+
+func (r *Report) hasCulpritFor(t *Table, s Sample) bool {
+	return slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.established() && c.touches(t, s) })
+}
+
+func (c *Culprit) hasRail(rail int) bool { return c.Rails == nil || slices.Contains(c.Rails, rail) }
+
+// touches is like Covers, but for any direction.
+func (c *Culprit) touches(t *Table, s Sample) bool {
+	return c.hasRail(s.Rail) && (c.Kind == All || slices.Contains(c.Nodes, t.Nodes[s.A]) || slices.Contains(c.Nodes, t.Nodes[s.B]))
+}
+
+// isSlowingDown reports whether a part that has not failed is slow now, but not for long enough to judge it. That is a port in its
+// last test with each partner, or a transfer in its last three, which random collisions rarely are.
+func (t *Table) isSlowingDown(r *Report, transfers []longTransfer, done int) bool {
+	last, lastThree, lasting := window{LongPartners, done}, window{3 * LongPartners, done}, window{LastingRounds, done}
+	failed := sliceutil.Filter(r.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail && c.isInOneNode() && !c.likeOthers })
+	isFast := map[int]bool{} // by unit
+	for _, x := range transfers {
+		for _, u := range t.units(x.first) {
+			isFast[u] = isFast[u] || !last.isSlow(x)
+		}
+	}
+	return slices.ContainsFunc(transfers, func(x longTransfer) bool {
+		if !last.hasSlowed(x) || lasting.hasSlowed(x) {
+			return false
+		}
+		ends := t.units(x.first)
+		hasFailed := slices.ContainsFunc(failed, func(c Culprit) bool { return c.touches(t, x.first) })
+		return !hasFailed && (!isFast[ends[0]] || !isFast[ends[1]] || lastThree.hasSlowed(x))
+	})
+}
+
+// warnOftenSlow warns about the rails with many slow tests that no culprit explains. Other load would look the same.
+func (t *Table) warnOftenSlow(r *Report, transfers []longTransfer) {
+	slow, tests := make([][]float64, t.Rails), make([]int, t.Rails)
+	for _, x := range transfers {
+		rail := x.first.Rail
+		tests[rail] += len(x.long)
+		if gbps := x.slowTests(); len(gbps) > 0 && !r.hasCulpritFor(t, x.first) {
+			slow[rail] = append(slow[rail], gbps...)
+		}
+	}
+	var rails []int
+	var gbps []float64
+	var count Dips
+	for rail := range t.Rails {
+		if float64(len(slow[rail])) > maxSlowShare*float64(tests[rail]) {
+			rails, gbps = append(rails, rail), append(gbps, slow[rail]...)
+			count.Slow, count.Tests = len(gbps), count.Tests+tests[rail]
+		}
+	}
+	if rails == nil {
+		return
+	}
+	subject := "pairs"
+	if len(rails) < t.Rails {
+		subject += " of rail " + formatInts(rails)
+	}
+	r.Fabric = append(r.Fabric, record.Finding{ID: findingid.Pairs, Verdict: record.Warn, Subject: subject, Remedy: SharedSlowdownRemedy,
+		Got:  fmt.Sprintf("about %s %s", formatGBps(median(gbps)), &count),
+		Want: fmt.Sprintf("a loss of over %g %% in at most %g %% of the tests", 100*straggler.SinglePair.Margin(), 100*maxSlowShare)})
+}
