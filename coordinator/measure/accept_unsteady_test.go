@@ -430,3 +430,25 @@ func TestOneStallOfTwoNodesIsRepeated(t *testing.T) {
 		})
 	}
 }
+
+func TestOversubscribedUplinkInTheLongRounds(t *testing.T) {
+	for share, wantOK := range map[float64]bool{1: true, 0.5: false} {
+		simulate(t, fmt.Sprint("it keeps ", share), func(t *testing.T) {
+			f := newChangingFabric(t, 4, 1)
+			f.oversubscription()
+			shared, began := f.Contention, 0.0
+			f.Contention = func(from, to int, running [][2]int) float64 {
+				began = cmp.Or(began, f.seconds())
+				usual := shared(from, to, running)
+				if usual < 1 && f.seconds() > began+60 {
+					return share * usual
+				}
+				return usual
+			}
+			f.opts.MaxOversubscription, f.opts.LongRounds = 2, pairs.LastingRounds
+			if got := f.accept(t); got.OK() != wantOK || strings.Contains(statusLetters(got.Report), "f") {
+				t.Error(screenOf(t, got.Report))
+			}
+		})
+	}
+}

@@ -1,6 +1,7 @@
 package pairs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -16,8 +17,13 @@ import (
 // LastingRounds is the number of long rounds in which the tests of every transfer outlast a minute of other load.
 const LastingRounds = burstRounds + LongPartners
 
-// maxSlowShare of a rail's long tests can be slow through collisions of routes (our choice).
-const maxSlowShare = 0.1
+// These shares are our choice.
+const (
+	maxSlowShare   = 0.1  // of a rail's long tests can be slow through collisions of routes
+	minMissShare   = 0.75 // of a transfer's tests must miss the limit, or it is noise
+	sharedShare    = 0.6  // of its first bandwidth remains if a shared link is divided differently
+	collapsedShare = 0.25 // of its first bandwidth is less than a collision leaves
+)
 
 // SharedSlowdownRemedy is what to do if many pairs become slow.
 const SharedSlowdownRemedy = "rule out other traffic on the network; " +
@@ -27,7 +33,10 @@ const SharedSlowdownRemedy = "rule out other traffic on the network; " +
 type longTransfer struct {
 	first Sample // of the usual rounds, beside the same pairs
 	long  []Sample
-	want  float64 // GB/s below which a port is slow
+	want  float64 // GB/s below which it is slow
+	limit float64 // see Level.Absolute
+
+	isShared bool // a link that it shares with those pairs may slow it, so it is compared only with itself
 }
 
 // slowTests returns the bandwidths that are clearly below that of the first test.
@@ -35,7 +44,6 @@ func (x longTransfer) slowTests() []float64 {
 	return sliceutil.Filter(valuesOf(x.long), func(v float64) bool { return v < x.want && straggler.SinglePair.Slow(v, x.first.Value) })
 }
 
-// longTransfers leaves out those that may share a link with the other pairs of their round.
 func (t *Table) longTransfers(r *Report) (transfers []longTransfer) {
 	if len(t.Long) == 0 {
 		return nil
@@ -56,11 +64,12 @@ func (t *Table) longTransfers(r *Report) (transfers []longTransfer) {
 		if len(earlier) == 0 || level < 0 {
 			continue
 		}
-		x := longTransfer{earlier[0], long, r.Levels[level].Slow}
+		x := longTransfer{first: earlier[0], long: long, want: r.Levels[level].Slow, limit: r.Levels[level].Absolute}
 		wasFasterAlone := r.Sharing != nil || straggler.PairBandwidth.Slow(x.first.Value, slices.Max(valuesOf(earlier)))
-		if x.first.Value >= x.want || !wasFasterAlone || !t.hasPeersOnRail() {
-			transfers = append(transfers, x)
+		if x.first.Value < x.want && wasFasterAlone && t.hasPeersOnRail() {
+			x.want, x.limit, x.isShared = sharedShare*x.first.Value, 0, true
 		}
+		transfers = append(transfers, x)
 	}
 	return transfers
 }
@@ -90,8 +99,12 @@ func (t *Table) flagSlowdowns(r *Report, l Limits, transfers []longTransfer, don
 	if done == 0 {
 		return false
 	}
-	t.flagLasting(r, l, transfers, window{LastingRounds, done})
-	t.warnOftenSlow(r, transfers)
+	w := window{LastingRounds, done}
+	t.flagLasting(r, l, transfers, w)
+	t.flagUnlocated(r, transfers, w)
+	if f := cmp.Or(t.oftenSlow(r, transfers), t.belowLimit(r, transfers, w)); f != nil {
+		r.Fabric = append(r.Fabric, *f)
+	}
 	return t.isSlowingDown(r, transfers, done)
 }
 
@@ -102,13 +115,14 @@ func (t *Table) flagLasting(r *Report, l Limits, transfers []longTransfer, w win
 	var slowed []Sample
 	for _, x := range transfers {
 		s := x.first
-		if s.Value = max(s.Value, w.best(x)); w.hasSlowed(x) {
-			s.Value = w.best(x)
+		if s.Value = w.best(x); w.hasSlowed(x) {
 			slowed = append(slowed, s)
 		}
-		view.Bandwidth = append(view.Bandwidth, s)
+		if !x.isShared {
+			view.Bandwidth = append(view.Bandwidth, s)
+		}
 	}
-	if len(slowed) == 0 {
+	if len(slowed) == 0 || len(view.Bandwidth) == 0 {
 		return
 	}
 	for _, c := range view.judge(l).Culprits {
@@ -125,7 +139,6 @@ func (t *Table) flagLasting(r *Report, l Limits, transfers []longTransfer, w win
 		r.Culprits = slices.DeleteFunc(r.Culprits, c.accountsFor)
 		r.addLaterCulprit(c)
 	}
-	t.flagUnlocated(r, transfers, w)
 }
 
 // accountsFor reports whether c is a shared part with the bandwidth of a port on it. That port was only the first to show the loss.
@@ -166,7 +179,7 @@ func (c *Culprit) touches(t *Table, s Sample) bool {
 }
 
 // isSlowingDown reports whether a part that has not failed is slow now, but not for long enough to judge it. That is a port in its
-// last test with each partner, or a transfer in its last three, which random collisions rarely are.
+// last test with each partner, or a transfer in its last three, which random collisions rarely are, or one that has collapsed.
 func (t *Table) isSlowingDown(r *Report, transfers []longTransfer, done int) bool {
 	last, lastThree, lasting := window{LongPartners, done}, window{3 * LongPartners, done}, window{LastingRounds, done}
 	failed := sliceutil.Filter(r.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail && c.isInOneNode() && !c.likeOthers })
@@ -177,17 +190,18 @@ func (t *Table) isSlowingDown(r *Report, transfers []longTransfer, done int) boo
 		}
 	}
 	return slices.ContainsFunc(transfers, func(x longTransfer) bool {
-		if !last.hasSlowed(x) || lasting.hasSlowed(x) {
+		hasCollapsed := x.long[len(x.long)-1].Value < collapsedShare*x.first.Value
+		if !hasCollapsed && !last.hasSlowed(x) || lasting.hasSlowed(x) {
 			return false
 		}
 		ends := t.units(x.first)
 		hasFailed := slices.ContainsFunc(failed, func(c Culprit) bool { return c.touches(t, x.first) })
-		return !hasFailed && (!isFast[ends[0]] || !isFast[ends[1]] || lastThree.hasSlowed(x))
+		return !hasFailed && (hasCollapsed || !isFast[ends[0]] || !isFast[ends[1]] || lastThree.hasSlowed(x))
 	})
 }
 
-// warnOftenSlow warns about the rails with many slow tests that no culprit explains. Other load would look the same.
-func (t *Table) warnOftenSlow(r *Report, transfers []longTransfer) {
+// oftenSlow returns a warning about the rails with many slow tests that no culprit explains, or nil. Other load would look the same.
+func (t *Table) oftenSlow(r *Report, transfers []longTransfer) *record.Finding {
 	slow, tests := make([][]float64, t.Rails), make([]int, t.Rails)
 	for _, x := range transfers {
 		rail := x.first.Rail
@@ -206,13 +220,32 @@ func (t *Table) warnOftenSlow(r *Report, transfers []longTransfer) {
 		}
 	}
 	if rails == nil {
-		return
+		return nil
 	}
 	subject := "pairs"
 	if len(rails) < t.Rails {
 		subject += " of rail " + formatInts(rails)
 	}
-	r.Fabric = append(r.Fabric, record.Finding{ID: findingid.Pairs, Verdict: record.Warn, Subject: subject, Remedy: SharedSlowdownRemedy,
+	return &record.Finding{ID: findingid.Pairs, Verdict: record.Warn, Subject: subject, Remedy: SharedSlowdownRemedy,
 		Got:  fmt.Sprintf("about %s %s", formatGBps(median(gbps)), &count),
-		Want: fmt.Sprintf("a loss of over %g %% in at most %g %% of the tests", 100*straggler.SinglePair.Margin(), 100*maxSlowShare)})
+		Want: fmt.Sprintf("a loss of over %g %% in at most %g %% of the tests", 100*straggler.SinglePair.Margin(), 100*maxSlowShare)}
+}
+
+// belowLimit returns a warning about the transfers that have fallen below the limit by too little to blame a part, or nil.
+func (t *Table) belowLimit(r *Report, transfers []longTransfer, w window) *record.Finding {
+	below := sliceutil.Filter(transfers, func(x longTransfer) bool {
+		tests := w.of(x.long)
+		misses := sliceutil.Count(tests, func(s Sample) bool { return s.Value < x.limit })
+		return len(tests) >= minWitnesses && float64(misses) >= minMissShare*float64(len(tests)) && !r.hasCulpritFor(t, x.first)
+	})
+	if len(below) == 0 {
+		return nil
+	}
+	gbps := func(x longTransfer) float64 { return median(valuesOf(w.of(x.long))) }
+	worst := slices.MinFunc(below, func(a, b longTransfer) int { return cmp.Compare(gbps(a)/a.limit, gbps(b)/b.limit) })
+	got, want := formatDistinct(gbps(worst), worst.limit)
+	return &record.Finding{ID: findingid.Pairs, Verdict: record.Warn, Remedy: SharedSlowdownRemedy, Want: "at least " + want,
+		Subject: fmt.Sprintf("%d of %d transfers of the long rounds", len(below), len(transfers)),
+		Got: fmt.Sprintf("down to %s between %s and %s on %s",
+			got, t.Nodes[worst.first.A], t.Nodes[worst.first.B], RailName(worst.first.Rail))}
 }

@@ -110,3 +110,37 @@ func TestLossOfAllPairsDuringTheUsualRoundsFailsNoNode(t *testing.T) {
 		}
 	}
 }
+
+func TestLongTestsThatAreSlowerForAllFailNoNode(t *testing.T) {
+	for seed := range uint64(100) {
+		rng := rand.New(rand.NewPCG(seed, 5))
+		lowNode := slowWhen(0.97, onNode1, func(float64) bool { return true })
+		longTests := slowWhen(0.93+0.03*rng.Float64(), anyPair, func(now float64) bool { return now > 2.2 })
+		r, _ := judgeOverTime(t, 5+rng.IntN(4), 2, func(s Sample, now float64) float64 {
+			return lowNode(s, now) * longTests(s, now) * (1 + 0.005*rng.NormFloat64())
+		})
+		if r.Verdict() != record.Pass {
+			t.Errorf("seed %d: %s, and %v fail", seed, r.Verdict(), failedAlone(r))
+		}
+	}
+}
+
+func TestLossesThatAreHardToSee(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		usual, loss float64 // shares
+		has         func(Sample) bool
+		from        float64
+		want        record.Verdict
+	}{
+		{"just across the limit", 0.84, 0.97, onNode1, 4, record.Warn},
+		{"just short of the limit", 0.87, 0.97, onNode1, 4, record.Pass},
+		{"a path, by a tenth", 0.87, 0.9, func(s Sample) bool { return pairOf(s.A, s.B) == pairOf(0, 7) }, 4, record.Warn},
+		{"a collapse in the last round", 1, 0.02, anyPair, 48, record.Fail},
+	} {
+		loss := slowWhen(c.loss, c.has, func(now float64) bool { return now > c.from })
+		if r, _ := judgeOverTime(t, 8, 1, func(s Sample, now float64) float64 { return c.usual * loss(s, now) }); r.Verdict() != c.want {
+			t.Errorf("%s: %s, want %s", c.name, r.Verdict(), c.want)
+		}
+	}
+}

@@ -43,15 +43,13 @@ func LongTime(usual time.Duration) time.Duration {
 }
 
 // RoundsToRepeat returns the rounds through which the long rounds cycle. The arguments are those of [Rounds].
-func RoundsToRepeat(n, limit int) (rounds [][][2]int) {
+func RoundsToRepeat(n, limit int) [][][2]int {
 	all := Rounds(n, limit)
 	if len(all) <= LongPartners {
 		return Rounds(n, LongPartners)
 	}
-	for i := range LongPartners {
-		rounds = append(rounds, all[i*len(all)/LongPartners])
-	}
-	return rounds
+	// Evenly spaced rounds can split the nodes into groups that never meet. One node may then be the only one to use an uplink.
+	return [][][2]int{all[0], all[1], all[len(all)/2+1]}
 }
 
 // Dips counts the tests of a part that is slow only at times.
