@@ -126,7 +126,8 @@ func (t *Table) flagLasting(r *Report, l Limits, transfers []longTransfer, w win
 		return
 	}
 	for _, c := range view.judge(l).Culprits {
-		if len(c.Nodes) > 0 && !slices.ContainsFunc(slowed, func(s Sample) bool { return c.touches(t, s) }) {
+		isUnchanged := len(c.Nodes) > 0 && !slices.ContainsFunc(slowed, func(s Sample) bool { return c.touches(t, s) })
+		if isUnchanged || c.isInOneNode() && !t.hasLostMore(&c, transfers, w) {
 			continue
 		}
 		// If other pairs of its rail have slowed too, all of its few partners may be behind one uplink.
@@ -139,6 +140,20 @@ func (t *Table) flagLasting(r *Report, l Limits, transfers []longTransfer, w win
 		r.Culprits = slices.DeleteFunc(r.Culprits, c.accountsFor)
 		r.addLaterCulprit(c)
 	}
+}
+
+// hasLostMore reports whether the transfers of c that have slowed keep clearly less of their first bandwidth than the others.
+// A small loss of all pairs would otherwise fail the node that is nearest to a threshold.
+func (t *Table) hasLostMore(c *Culprit, transfers []longTransfer, w window) bool {
+	var own, others []float64
+	for _, x := range transfers {
+		if kept := w.best(x) / x.first.Value; !c.touches(t, x.first) {
+			others = append(others, kept)
+		} else if w.hasSlowed(x) {
+			own = append(own, kept)
+		}
+	}
+	return straggler.PairBandwidth.Slow(median(own), median(others))
 }
 
 // accountsFor reports whether c is a shared part with the bandwidth of a port on it. That port was only the first to show the loss.
@@ -168,7 +183,10 @@ func (t *Table) flagUnlocated(r *Report, transfers []longTransfer, w window) {
 }
 
 func (r *Report) hasCulpritFor(t *Table, s Sample) bool {
-	return slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.established() && c.touches(t, s) })
+	return slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
+		isFailedUplink := c.Kind == Uplink && c.Verdict == record.Fail && c.hasRail(s.Rail) // it lists no nodes
+		return isFailedUplink || c.established() && c.touches(t, s)
+	})
 }
 
 func (c *Culprit) hasRail(rail int) bool { return c.Rails == nil || slices.Contains(c.Rails, rail) }

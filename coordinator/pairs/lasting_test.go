@@ -144,3 +144,16 @@ func TestLossesThatAreHardToSee(t *testing.T) {
 		}
 	}
 }
+
+func TestLongTestsAtTheLimitFailNoNode(t *testing.T) {
+	for seed := range uint64(100) {
+		rng := rand.New(rand.NewPCG(seed, 6))
+		longTests := slowWhen(0.82+0.02*rng.Float64(), anyPair, func(now float64) bool { return now > 2.2 })
+		r, _ := judgeOverTime(t, 3+rng.IntN(6), 2, func(s Sample, now float64) float64 {
+			return longTests(s, now) * (1 + 0.005*rng.NormFloat64())
+		})
+		if failedAlone(r) != nil {
+			t.Errorf("seed %d: %v fail", seed, failedAlone(r))
+		}
+	}
+}
