@@ -19,10 +19,10 @@ const LastingRounds = burstRounds + LongPartners
 
 // These shares are our choice.
 const (
-	maxSlowShare   = 0.1  // of a rail's long tests can be slow through collisions of routes
-	minMissShare   = 0.75 // of a transfer's tests must miss the limit, or it is noise
-	sharedShare    = 0.6  // of its first bandwidth remains if a shared link is divided differently
-	collapsedShare = 0.25 // of its first bandwidth is less than a collision leaves
+	maxSlowShare   = 0.1  // share of a rail's long tests that collisions of routes can slow
+	minMissShare   = 0.75 // share of a transfer's tests below the limit that rules out noise
+	sharedShare    = 0.6  // share of its first bandwidth that a transfer keeps on a healthy shared link
+	collapsedShare = 0.25 // share of its first bandwidth that a transfer keeps in a bad collision
 )
 
 // SharedSlowdownRemedy is what to do if many pairs become slow.

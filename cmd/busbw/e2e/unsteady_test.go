@@ -39,6 +39,7 @@ func (f *fabric) runWithSpells(t *testing.T, cmd *exec.Cmd, node int, share floa
 }
 
 // TestUnsteadyLink runs busbw pairs on real links, of which one has half its rate at times.
+// On idle cores, the usual rounds end before the first spell.
 func TestUnsteadyLink(t *testing.T) {
 	if *unsteadyRuns == 0 {
 		t.Skip("each run takes minutes; use -unsteady 3")
@@ -51,7 +52,7 @@ func TestUnsteadyLink(t *testing.T) {
 		if run%3 == 2 {
 			share, want = 1, nil
 		}
-		cmd, out, errs := clitest.Service(t, append([]string{"pairs", "--bytes", "256K", "--format", "json"}, join...)...)
+		cmd, out, errs := clitest.Service(t, append([]string{"pairs", "--bytes", "256K", "--long-rounds", "48", "--format", "json"}, join...)...)
 		f.inside(t, cmd, linkNodes)
 		began := time.Now()
 		status := clitest.ExitCode(f.runWithSpells(t, cmd, node, share, rand.New(rand.NewPCG(uint64(run), 1))))
@@ -66,10 +67,15 @@ func TestUnsteadyLink(t *testing.T) {
 			t.Fatalf("exit %d: %v: %s", status, err, errs)
 		}
 		t.Logf("run %d, unsteady %v: exit %d after %.0f s: %v", run, want, status, time.Since(began).Seconds(), report.Culprits)
+		isNamed := false
 		for _, c := range report.Culprits {
+			isNamed = isNamed || c.Unsteady != nil && slices.Equal(c.Nodes, want)
 			if c.Verdict == record.Fail && !slices.Equal(c.Nodes, want) {
 				t.Errorf("run %d: %v fails", run, c.Nodes)
 			}
+		}
+		if want != nil && !isNamed {
+			t.Errorf("run %d: %v is not named", run, want)
 		}
 	}
 }
