@@ -257,6 +257,7 @@ func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) 
 			}
 			if k.link != nil {
 				k.link.OwnProcessor(r.hasEnoughCPUs(runtime.NumCPU()))
+				k.link.AvoidBBR(b.Scope == launch.PairScope) // collectives keep what a job would get
 			}
 		}
 		if k.exec, err = collectives.NewRank(t, r.hub, k.wire, r.abort); err != nil {
