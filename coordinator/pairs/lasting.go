@@ -158,7 +158,10 @@ func (t *Table) hasLostMore(c *Culprit, transfers []longTransfer, w window) bool
 
 // accountsFor reports whether c is a shared part with the bandwidth of a port on it. That port was only the first to show the loss.
 func (c *Culprit) accountsFor(port Culprit) bool {
-	isOnIt := port.isInOneNode() && c.hasRailsOf(&port) && (c.Kind == All || c.Kind == Leaf && slices.Contains(c.Nodes, port.Nodes[0]))
+	if !port.isInOneNode() || !c.hasRailsOf(&port) {
+		return false
+	}
+	isOnIt := c.Kind == All || c.Kind == Leaf && slices.Contains(c.Nodes, port.Nodes[0])
 	return isOnIt && !straggler.PairBandwidth.Slow(min(c.GBps, port.GBps), max(c.GBps, port.GBps))
 }
 
@@ -214,7 +217,8 @@ func (t *Table) isSlowingDown(r *Report, transfers []longTransfer, done int) boo
 		}
 		ends := t.units(x.first)
 		hasFailed := slices.ContainsFunc(failed, func(c Culprit) bool { return c.touches(t, x.first) })
-		return !hasFailed && (hasCollapsed || !isFast[ends[0]] || !isFast[ends[1]] || lastThree.hasSlowed(x))
+		hasSlowEnd := !isFast[ends[0]] || !isFast[ends[1]]
+		return !hasFailed && (hasCollapsed || hasSlowEnd || lastThree.hasSlowed(x))
 	})
 }
 
