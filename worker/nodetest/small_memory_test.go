@@ -56,11 +56,12 @@ func TestSmallGPUsRefuseASize(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ occupied, flags, kind string }{
 		{"0", "--sizes 2M,64M", record.ErrorRefused},
-		{"40", "-b 2M -e 1G", ""},
+		{"40", "-b 2M -e 1G", record.ErrorOccupied},
 	} {
 		u := newUser(t, smallMachine("workstation", 1, "FAKECUDA_OCCUPIED="+c.occupied))
 		out := u.enter("busbw run --output r.jsonl "+c.flags+oneTest, 1)
-		if r := u.results("r.jsonl")[1]; r.Error == "" || r.ErrorKind != c.kind || strings.Contains(out, "--resume") != (c.kind == "") {
+		canHelp := c.kind == record.ErrorOccupied
+		if r := u.results("r.jsonl")[1]; r.Error == "" || r.ErrorKind != c.kind || strings.Contains(out, "--resume") != canHelp {
 			t.Errorf("%s: error %q of kind %q, then %q", c.flags, r.Error, r.ErrorKind, nextCommand(out))
 		}
 	}
