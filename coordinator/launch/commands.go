@@ -421,7 +421,7 @@ type PortsReply struct {
 	StagedBytes uint64 `json:"staged_bytes,omitempty"`
 	// Unread is the reason why the GPUs' counters are unavailable.
 	Unread string `json:"unread,omitempty"`
-	// Warnings are non-fatal events of the node's RDMA devices since the previous reply.
+	// Warnings are non-fatal events of the node's RDMA devices and sockets since the previous reply.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

@@ -24,6 +24,7 @@ type activeCase struct {
 	groups           [][]int                  // global ranks
 	smaller          map[int]collectives.Case // of groups with fewer ranks, by their number
 	nccl             bool                     // it runs on NCCL
+	isPairTest       bool                     // it judges ports; other cases keep the congestion control that a job would get
 	onGPUs           bool                     // its buffers are in GPU memory
 	captured         int                      // iterations in the CUDA graph of -G; 0: none
 	unalign          int64                    // offset of the input and output, in bytes
@@ -79,6 +80,7 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 		return nil, err
 	}
 	r.active = c
+	r.congestion.avoidBBR(c.isPairTest)
 	if cs := r.children.Load(); cs != nil && c.nccl {
 		return r.prepareInChildren(cs, b)
 	}
@@ -154,6 +156,7 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 			b.Captured, b.Unalign, maxIterations, maxUnalign)
 	}
 	c := &activeCase{nccl: b.NCCL != nil, onGPUs: b.Islands != nil, captured: b.Captured, register: b.Register}
+	c.isPairTest = b.Scope == launch.PairScope
 	var err error
 	if c.groups, err = launch.GroupsOf(b, r.spec.Nodes); err != nil {
 		return nil, err
@@ -257,7 +260,6 @@ func (r *runner) connect(ctx context.Context, c *activeCase, b launch.CaseBody) 
 			}
 			if k.link != nil {
 				k.link.OwnProcessor(r.hasEnoughCPUs(runtime.NumCPU()))
-				k.link.AvoidBBR(b.Scope == launch.PairScope) // collectives keep what a job would get
 			}
 		}
 		if k.exec, err = collectives.NewRank(t, r.hub, k.wire, r.abort); err != nil {

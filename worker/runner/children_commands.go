@@ -9,6 +9,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
 )
 
@@ -229,6 +230,7 @@ func (r *runner) reportCountersWithChildren() (any, error) {
 	all.Sockets = r.nccl.log.socketInterfaces(r.root, all.Effective)
 	all.Sockets.Narrowed = r.narrowedRate(all.Sockets.Names)
 	for _, one := range replies {
+		all.Warnings = sliceutil.Distinct(append(all.Warnings, one.Warnings...))
 		for _, more := range one.Moved {
 			i := slices.IndexFunc(all.Moved, func(c launch.CounterChange) bool { return c.Name == record.CounterTCPRetransmits })
 			if i < 0 {

@@ -124,10 +124,12 @@ func (r *runner) reportCounters() (reply launch.PortsReply, err error) {
 		reply.Sockets = r.nccl.log.socketInterfaces(r.root, reply.Effective)
 		reply.Sockets.Narrowed = r.narrowedRate(reply.Sockets.Names)
 	}
+	reply.Warnings = r.congestion.takeWarnings()
 	if r.mesh == nil {
 		return reply, nil
 	}
-	if reply.Warnings, err = r.takeWarnings(); err != nil {
+	events, err := r.takeWarnings()
+	if reply.Warnings = append(reply.Warnings, events...); err != nil {
 		return reply, err
 	}
 	for _, p := range r.mesh.ports {

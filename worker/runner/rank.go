@@ -175,6 +175,9 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 	if b.Skip {
 		return launch.BatchReply{}, nil
 	}
+	if r.active.nccl { // it connects in its first collective
+		r.congestion.avoidBBR(r.active.isPairTest)
+	}
 	r.collectGarbage()
 	demoteSysmon()
 	err := r.runMuting(func() error {

@@ -60,6 +60,7 @@ type runner struct {
 	mesh         *mesh        // nil if the ranks have no RDMA device
 	gpuCounters  *gpuCounters // nil if the buffers are in host memory
 	net          netCounters
+	congestion   congestionControl
 	peer         *launch.PeerLink // the GPU interconnect; nil if unknown or unused
 	root         fs.FS            // the machine's root directory
 	gpus         gpuState

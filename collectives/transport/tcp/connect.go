@@ -231,7 +231,7 @@ func (l *Link) adopt(peers []Peer, conns []*net.TCPConn, err error) error {
 		if local {
 			useReno(fd)
 		}
-		s := &stream{fd: fd, peer: at, bbr: bbrOf(fd)}
+		s := &stream{fd: fd, peer: at}
 		if t := i % l.cfg.Sockets % l.cfg.Threads; t > 0 {
 			s.driver = l.helpers[t-1]
 			s.driver.add(s)

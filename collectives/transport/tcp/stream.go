@@ -46,9 +46,6 @@ type stream struct {
 	receiving atomic.Bool
 	rx        rxPart
 	fail      atomic.Pointer[error] // set by a helper thread
-
-	bbr       string // see bbrOf
-	avoidsBBR bool
 }
 
 // rxPart is a stripe of an incoming span.
