@@ -114,9 +114,8 @@ func (in *Input) untestedGPU(n *NodeReport) Untested {
 // isSuspected reports whether the pair tests name a node or its port without being sure enough to fail it.
 func (in *Input) isSuspected(node string) bool {
 	return in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
-		isPast := c.Unsteady != nil && c.Unsteady.Past
 		isOfNode := (c.Kind == pairs.Node || c.Kind == pairs.Port) && slices.Contains(c.Nodes, node)
-		return c.Verdict == record.Warn && !isPast && isOfNode
+		return c.Verdict == record.Warn && !c.IsPast() && isOfNode
 	})
 }
 

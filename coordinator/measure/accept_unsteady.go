@@ -37,8 +37,7 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 	}
 	report, _, err := a.extraPairs(ctx, members, s.path, "pairs-long.jsonl.zst", func(p *pairRun) {
 		p.limits = a.pairLimits
-		// With a spare round, pairs.RoundsToRepeat can choose rounds that connect all nodes.
-		p.opts.Rounds, p.opts.LongRounds = pairs.LongPartners+1, pairs.LastingRounds
+		p.opts.Rounds, p.opts.LongRounds = pairs.LongPartners, pairs.LastingRounds
 		p.opts.withoutMNNVL = len(a.racksWithPorts(members)) > 0
 	})
 	if report != nil {

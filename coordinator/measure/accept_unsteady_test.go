@@ -452,3 +452,20 @@ func TestOversubscribedUplinkInTheLongRounds(t *testing.T) {
 		})
 	}
 }
+
+func TestLaterLossOfAllPairsLeavesAPortFailed(t *testing.T) {
+	simulate(t, "both have half the rate", func(t *testing.T) {
+		f := newChangingFabric(t, 4, 1)
+		f.share = func(from, to, rail int) float64 {
+			const usualTests = 30 // with those that confirm the port
+			if rail == 4 && (from == 1 || to == 1) || f.Commands[launch.KindStreamStart] > usualTests {
+				return 0.5
+			}
+			return 1
+		}
+		f.opts.LongRounds = pairs.LastingRounds
+		if got := f.accept(t); statusLetters(got.Report) != "ufuu" {
+			t.Errorf("statuses %s\n%s", statusLetters(got.Report), screenOf(t, got.Report))
+		}
+	})
+}

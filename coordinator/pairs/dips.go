@@ -131,6 +131,7 @@ type portDips struct {
 	port
 	peers *peerRounds
 	dips  []*lag
+	lags  []*lag // all of the port, also those that belong to its partners
 }
 
 // dipsByPort gives each dip to the end that has more, so that an unsteady port does not implicate its partners.
@@ -148,8 +149,15 @@ func (p *peerRounds) dipsByPort() (ports []portDips) {
 		}
 		return a
 	}
+	lags := map[port][]*lag{}
+	for _, l := range sliceutil.Pointers(p.lags) {
+		for _, end := range []port{{l.A, l.Rail}, {l.B, l.Rail}} {
+			lags[end] = append(lags[end], l)
+		}
+	}
 	for _, own := range sliceutil.GroupBy(dips, owner) {
-		ports = append(ports, portDips{owner(own[0]), p, own})
+		at := owner(own[0])
+		ports = append(ports, portDips{at, p, own, lags[at]})
 	}
 	return ports
 }

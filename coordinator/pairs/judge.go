@@ -35,7 +35,9 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 		default:
 			r = t.judgeWithLineRate(l)
 		}
-		t.flagUnsteady(r, l)
+		if t.canShowUnsteady() {
+			t.timeline().flagUnsteady(r, l)
+		}
 		t.namePorts(r)
 		t.flagSubstitutes(r)
 		r.doubtNodes(t.Unsteady, "repeated tests of %s are both fast and slow; add dates, or remove the older results")

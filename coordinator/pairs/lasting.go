@@ -95,22 +95,22 @@ func (w window) hasSlowed(x longTransfer) bool {
 }
 
 // flagSlowdowns reports what has become slow in the long rounds. It returns whether more rounds would show if a loss lasts.
-func (t *Table) flagSlowdowns(r *Report, l Limits, transfers []longTransfer, done int) (isOpen bool) {
-	if done == 0 {
+func (t *timeline) flagSlowdowns(r *Report, l Limits, transfers []longTransfer) (isOpen bool) {
+	if t.done == 0 {
 		return false
 	}
-	w := window{LastingRounds, done}
+	w := window{LastingRounds, t.done}
 	t.flagLasting(r, l, transfers, w)
 	t.flagUnlocated(r, transfers, w)
 	if f := cmp.Or(t.oftenSlow(r, transfers), t.belowLimit(r, transfers, w)); f != nil {
-		r.Fabric = append(r.Fabric, *f)
+		r.Fabric, r.slowLater = append(r.Fabric, *f), true
 	}
-	return t.isSlowingDown(r, transfers, done)
+	return t.isSlowingDown(r, transfers, t.done)
 }
 
 // flagLasting applies the rules for constant faults to the best that each transfer has reached in the window.
-func (t *Table) flagLasting(r *Report, l Limits, transfers []longTransfer, w window) {
-	view := *t
+func (t *timeline) flagLasting(r *Report, l Limits, transfers []longTransfer, w window) {
+	view := *t.Table
 	view.Bandwidth, view.Long, view.Latency, view.uncontended = nil, nil, nil, true
 	var slowed []Sample
 	for _, x := range transfers {
@@ -126,18 +126,18 @@ func (t *Table) flagLasting(r *Report, l Limits, transfers []longTransfer, w win
 		return
 	}
 	for _, c := range view.judge(l).Culprits {
-		isUnchanged := len(c.Nodes) > 0 && !slices.ContainsFunc(slowed, func(s Sample) bool { return c.touches(t, s) })
+		isUnchanged := len(c.Nodes) > 0 && !slices.ContainsFunc(slowed, func(s Sample) bool { return c.touches(t.Table, s) })
 		if isUnchanged || c.isInOneNode() && !t.hasLostMore(&c, transfers, w) {
 			continue
 		}
 		// If other pairs of its rail have slowed too, all of its few partners may be behind one uplink.
-		mayBeShared := c.isInOneNode() && slices.ContainsFunc(slowed, func(s Sample) bool { return c.hasRail(s.Rail) && !c.touches(t, s) })
-		if mayBeShared || !c.established() {
+		isOtherPair := func(s Sample) bool { return c.hasRail(s.Rail) && !c.touches(t.Table, s) }
+		if mayBeShared := c.isInOneNode() && slices.ContainsFunc(slowed, isOtherPair); mayBeShared || !c.established() {
 			c.Verdict, c.Confidence = record.Warn, record.ConfidenceMedium
 		}
 		c.becameSlow = true
 		c.Why = append(c.Why, w.evidence())
-		r.Culprits = slices.DeleteFunc(r.Culprits, c.accountsFor)
+		t.withdrawFirstSigns(r, &c)
 		r.addLaterCulprit(c)
 	}
 }
@@ -156,19 +156,40 @@ func (t *Table) hasLostMore(c *Culprit, transfers []longTransfer, w window) bool
 	return straggler.PairBandwidth.Slow(median(own), median(others))
 }
 
-// accountsFor reports whether c is a shared part with the bandwidth of a port on it. That port was only the first to show the loss.
-func (c *Culprit) accountsFor(port Culprit) bool {
-	if !port.isInOneNode() || !c.hasRailsOf(&port) {
-		return false
+// withdrawFirstSigns removes the ports that were only the first to show the loss of a shared part. They are on it, have its
+// bandwidth, and were not slow while it was still fast.
+func (t *timeline) withdrawFirstSigns(r *Report, shared *Culprit) {
+	if shared.Kind != All && shared.Kind != Leaf {
+		return
 	}
-	isOnIt := c.Kind == All || c.Kind == Leaf && slices.Contains(c.Nodes, port.Nodes[0])
-	return isOnIt && !straggler.PairBandwidth.Slow(min(c.GBps, port.GBps), max(c.GBps, port.GBps))
+	lastFast := t.lastFastTest(shared)
+	r.Culprits = slices.DeleteFunc(r.Culprits, func(c Culprit) bool {
+		isOnIt := c.isInOneNode() && shared.hasRailsOf(&c) && (shared.Kind == All || slices.Contains(shared.Nodes, c.Nodes[0]))
+		if !isOnIt || straggler.PairBandwidth.Slow(min(shared.GBps, c.GBps), max(shared.GBps, c.GBps)) {
+			return false
+		}
+		wasSlowBefore := func(s Sample) bool { return s.Test <= lastFast && s.Value < c.Want && c.Covers(t.Table, s) }
+		return len(t.usual.of(t.nodeOf(&c), wasSlowBefore))+len(t.long.of(t.nodeOf(&c), wasSlowBefore)) < minWitnesses
+	})
+}
+
+// lastFastTest returns the last test in which at least half of the pairs of c were clearly faster than it is now, or 0.
+func (t *Table) lastFastTest(c *Culprit) (last int) {
+	for _, samples := range [][]Sample{t.Bandwidth, t.Long} {
+		own := sliceutil.Filter(samples, func(s Sample) bool { return c.Covers(t, s) })
+		for _, test := range sliceutil.Runs(own, func(a, b Sample) bool { return a.Test == b.Test }) {
+			if straggler.PairBandwidth.Slow(c.GBps, straggler.PairBandwidth.Typical(valuesOf(test))) {
+				last = max(last, test[0].Test)
+			}
+		}
+	}
+	return last
 }
 
 // flagUnlocated suspects the ends of the transfers that have lost much, but whose few pairs do not show where.
 func (t *Table) flagUnlocated(r *Report, transfers []longTransfer, w window) {
 	left := sliceutil.Filter(transfers, func(x longTransfer) bool {
-		return w.hasSlowed(x) && straggler.SinglePair.Slow(w.best(x), x.first.Value) && !r.hasCulpritFor(t, x.first)
+		return w.hasSlowed(x) && straggler.SinglePair.Slow(w.best(x), x.first.Value) && !r.hasCulpritFor(t, x.first, w.best(x))
 	})
 	if len(left) == 0 {
 		return
@@ -185,10 +206,20 @@ func (t *Table) flagUnlocated(r *Report, transfers []longTransfer, w window) {
 	})
 }
 
-func (r *Report) hasCulpritFor(t *Table, s Sample) bool {
+// hasCulpritFor reports whether the report already says that a transfer has only gbps. A warning does not if it is about a
+// clearly higher bandwidth, or the past.
+func (r *Report) hasCulpritFor(t *Table, s Sample, gbps float64) bool {
 	return slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
-		isFailedUplink := c.Kind == Uplink && c.Verdict == record.Fail && c.hasRail(s.Rail) // it lists no nodes
-		return isFailedUplink || c.established() && c.touches(t, s)
+		isAsSlow := c.Verdict == record.Warn && !c.IsPast() && !straggler.SinglePair.Slow(gbps, c.GBps)
+		switch {
+		case c.Verdict != record.Fail && !isAsSlow:
+			return false
+		case c.Kind == Uplink: // it lists no nodes
+			return c.Verdict == record.Fail && c.hasRail(s.Rail)
+		case c.Kind == Path:
+			return c.hasRail(s.Rail) && slices.Contains(c.Nodes, t.Nodes[s.A]) && slices.Contains(c.Nodes, t.Nodes[s.B])
+		}
+		return c.touches(t, s)
 	})
 }
 
@@ -228,7 +259,7 @@ func (t *Table) oftenSlow(r *Report, transfers []longTransfer) *record.Finding {
 	for _, x := range transfers {
 		rail := x.first.Rail
 		tests[rail] += len(x.long)
-		if gbps := x.slowTests(); len(gbps) > 0 && !r.hasCulpritFor(t, x.first) {
+		if gbps := x.slowTests(); len(gbps) > 0 && !r.hasCulpritFor(t, x.first, median(gbps)) {
 			slow[rail] = append(slow[rail], gbps...)
 		}
 	}
@@ -255,15 +286,16 @@ func (t *Table) oftenSlow(r *Report, transfers []longTransfer) *record.Finding {
 
 // belowLimit returns a warning about the transfers that have fallen below the limit by too little to blame a part, or nil.
 func (t *Table) belowLimit(r *Report, transfers []longTransfer, w window) *record.Finding {
+	gbps := func(x longTransfer) float64 { return median(valuesOf(w.of(x.long))) }
 	below := sliceutil.Filter(transfers, func(x longTransfer) bool {
 		tests := w.of(x.long)
 		misses := sliceutil.Count(tests, func(s Sample) bool { return s.Value < x.limit })
-		return len(tests) >= minWitnesses && float64(misses) >= minMissShare*float64(len(tests)) && !r.hasCulpritFor(t, x.first)
+		staysBelow := len(tests) >= minWitnesses && float64(misses) >= minMissShare*float64(len(tests))
+		return staysBelow && !r.hasCulpritFor(t, x.first, gbps(x))
 	})
 	if len(below) == 0 {
 		return nil
 	}
-	gbps := func(x longTransfer) float64 { return median(valuesOf(w.of(x.long))) }
 	worst := slices.MinFunc(below, func(a, b longTransfer) int { return cmp.Compare(gbps(a)/a.limit, gbps(b)/b.limit) })
 	got, want := formatDistinct(gbps(worst), worst.limit)
 	return &record.Finding{ID: findingid.Pairs, Verdict: record.Warn, Remedy: SharedSlowdownRemedy, Want: "at least " + want,

@@ -1,6 +1,7 @@
 package pairs
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -155,5 +156,99 @@ func TestLongTestsAtTheLimitFailNoNode(t *testing.T) {
 		if failedAlone(r) != nil {
 			t.Errorf("seed %d: %v fail", seed, failedAlone(r))
 		}
+	}
+}
+
+// product combines faults.
+func product(faults ...func(Sample, float64) float64) func(Sample, float64) float64 {
+	return func(s Sample, now float64) float64 {
+		share := 1.0
+		for _, fault := range faults {
+			share *= fault(s, now)
+		}
+		return share
+	}
+}
+
+func always(float64) bool { return true }
+
+func after(from float64) func(float64) bool { return func(now float64) bool { return now > from } }
+
+func TestLaterLossOfManyPairsClearsNoFailedPort(t *testing.T) {
+	often := func(now float64) bool { return math.Mod(now, 20) > 12 }
+	for _, c := range []struct {
+		name     string
+		isSlow   func(float64) bool
+		minNodes int
+		from     float64 // s at which the others become as slow
+	}{{"constant", always, 3, 20}, {"unsteady", often, 8, 40}} {
+		for part, has := range map[string]func(Sample) bool{"every pair": anyPair, "rail": onFirstRail} {
+			for nodes := c.minNodes; nodes <= 12; nodes++ {
+				own, shared := slowWhen(0.5, port{1, 0}.isEndOf, c.isSlow), slowWhen(0.5, has, after(c.from))
+				r, _ := judgeOverTime(t, nodes, 1+nodes%2, func(s Sample, now float64) float64 { return min(own(s, now), shared(s, now)) })
+				isNamed := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.isInOneNode() && c.Nodes[0] == "n1" })
+				if hasFailed := slices.Equal(failedAlone(r), []string{"n1"}); !isNamed || c.name == "constant" && !hasFailed {
+					t.Errorf("%s, then %s of %d nodes: %+v", c.name, part, nodes, r.Findings())
+				}
+			}
+		}
+	}
+}
+
+// The warning is about n1, and so is the loss.
+func TestEarlierWarningHidesNoLaterLoss(t *testing.T) {
+	warnings := map[string]Culprit{
+		"past dips":    {Kind: Port, Nodes: []string{"n1"}, GBps: 24, Unsteady: &Dips{Slow: 9, Tests: 90, Past: true}},
+		"another path": {Kind: Path, Nodes: []string{"n1", "n2"}, GBps: 24},
+		"a small loss": {Kind: Path, Nodes: []string{"n0", "n1"}, GBps: 44},
+	}
+	for name, warning := range warnings {
+		warning.Verdict = record.Warn
+		table, r := &Table{Nodes: []string{"n0", "n1", "n2"}, Rails: 1}, &Report{Culprits: []Culprit{warning}, Good: []string{"n0", "n2"}}
+		long := slices.Repeat([]Sample{{A: 0, B: 1, Value: 24}}, 8)
+		lost := longTransfer{first: Sample{A: 0, B: 1, Value: 48}, long: long, want: 45, limit: 40}
+		transfers, w := []longTransfer{lost}, window{LastingRounds, LastingRounds}
+		if table.oftenSlow(r, transfers) == nil || table.belowLimit(r, transfers, w) == nil {
+			t.Errorf("%s: the slow tests are not counted", name)
+		}
+		if table.flagUnlocated(r, transfers, w); !slices.Equal(r.Good, []string{"n2"}) {
+			t.Errorf("%s: %v pass", name, r.Good)
+		}
+		if table.oftenSlow(r, transfers) != nil || table.belowLimit(r, transfers, w) != nil {
+			t.Errorf("%s: the loss is reported twice", name)
+		}
+	}
+}
+
+func TestSlowTestsOfALonePairAreStatedOnce(t *testing.T) {
+	for seconds, want := range map[float64]record.Verdict{1: record.Pass, 8: record.Warn} {
+		r, _ := judgeOverTime(t, 2, 1, slowWhen(0.5, anyPair, func(now float64) bool { return math.Mod(now, 20) > 20-seconds }))
+		if statements := len(r.Notes) + len(r.Findings()); r.Verdict() != want || statements != 1 {
+			t.Errorf("%g s of 20: %s with %q and %+v", seconds, r.Verdict(), r.Notes, r.Findings())
+		}
+	}
+}
+
+// BenchmarkLongRounds judges 48 long rounds in which one node of eight has an unsteady port, and another has recovered.
+func BenchmarkLongRounds(b *testing.B) {
+	for _, nodes := range []int{128, 512, 2048} {
+		unsteady := func(s Sample) bool { return s.Rail == 0 && (s.A%8 == 0 || s.B%8 == 0) }
+		recovered := func(s Sample) bool { return s.Rail == 1 && (s.A%8 == 1 || s.B%8 == 1) }
+		f := newTimedFabric(nodes, 2, product(
+			slowWhen(0.5, unsteady, func(now float64) bool { return math.Mod(now, 20) > 15 }),
+			slowWhen(0.9, recovered, func(now float64) bool { return now < 4 })))
+		for _, round := range Rounds(nodes, 12) {
+			f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
+		}
+		for i := range MaxLongRounds {
+			f.Long = append(f.Long, f.round(RoundsToRepeat(nodes, 12)[i%LongPartners], 1)...)
+		}
+		b.Run(fmt.Sprint(nodes), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := Judge(&f.Table, Limits{GBps: 40, BothGBps: 40}); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
 	}
 }

@@ -31,7 +31,9 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 // BecameSlow reports whether the part was faster in earlier pair tests.
 func (c *Culprit) BecameSlow() bool { return c.becameSlow }
 
-func (c *Culprit) isSamePart(other Culprit) bool { return other.Subject() == c.Subject() }
+func (c *Culprit) isSamePart(other Culprit) bool {
+	return other.Subject() == c.Subject() && (c.Kind != Undecided || slices.Equal(c.Nodes, other.Nodes)) // its subject may name none
+}
 
 // repeats reports whether c can be an earlier fault that has not become worse.
 func (c *Culprit) repeats(earlier Culprit) bool {

@@ -71,3 +71,15 @@ func TestPartThatBecomesSlowerHasItsLaterRate(t *testing.T) {
 		}
 	}
 }
+
+func TestLaterSuspectsAreAddedToEarlierOnes(t *testing.T) {
+	suspects := func(gbps float64, nodes ...string) []Culprit {
+		return []Culprit{{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, GBps: gbps, Decide: SharedSlowdownRemedy}}
+	}
+	for _, gbps := range []float64{24, 12} {
+		earlier := &Report{Culprits: suspects(24, "a", "b"), Good: []string{"c", "d", "e"}}
+		if r := earlier.WithFindingsOf(&Report{Culprits: suspects(gbps, "c", "d")}); len(r.Culprits) != 2 || len(r.Good) != 1 {
+			t.Errorf("%g GB/s: %v pass beside %+v", gbps, r.Good, r.Culprits)
+		}
+	}
+}

@@ -6,7 +6,7 @@ import (
 
 // Rounds schedules a round-robin tournament of n nodes by the circle method. Each round has disjoint pairs, and
 // every pair occurs once. There are n−1 rounds, or n with one idle node each if n is odd. If limit is positive
-// and smaller, Rounds returns that many evenly spaced rounds.
+// and smaller, Rounds returns that many, about evenly spaced. The first two rounds always connect all nodes.
 func Rounds(n, limit int) [][][2]int {
 	m := n + n%2 // with a dummy node if n is odd
 	all := m - 1
@@ -18,6 +18,10 @@ func Rounds(n, limit int) [][][2]int {
 		pick = pick[:0]
 		for i := range limit {
 			pick = append(pick, i*all/limit)
+		}
+		// Two rounds whose distance shares a factor with all split the nodes into groups that never meet.
+		for limit > 1 && gcd(pick[1], all) > 1 {
+			pick[1]--
 		}
 	}
 	var rounds [][][2]int
@@ -36,4 +40,21 @@ func Rounds(n, limit int) [][][2]int {
 		rounds = append(rounds, round)
 	}
 	return rounds
+}
+
+// RoundsToRepeat returns the rounds through which the long rounds cycle. The arguments are those of [Rounds]. They connect
+// all nodes, or one node could be the only one to use an uplink.
+func RoundsToRepeat(n, limit int) [][][2]int {
+	all := Rounds(n, limit)
+	if len(all) <= LongPartners {
+		return Rounds(n, LongPartners)
+	}
+	return [][][2]int{all[0], all[1], all[len(all)/2+1]}
+}
+
+func gcd(a, b int) int {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
 }

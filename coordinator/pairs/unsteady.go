@@ -42,16 +42,6 @@ func LongTime(usual time.Duration) time.Duration {
 	return max(usual, min(longTimeFactor*usual, time.Second))
 }
 
-// RoundsToRepeat returns the rounds through which the long rounds cycle. The arguments are those of [Rounds].
-func RoundsToRepeat(n, limit int) [][][2]int {
-	all := Rounds(n, limit)
-	if len(all) <= LongPartners {
-		return Rounds(n, LongPartners)
-	}
-	// Evenly spaced rounds can split the nodes into groups that never meet. One node may then be the only one to use an uplink.
-	return [][][2]int{all[0], all[1], all[len(all)/2+1]}
-}
-
 // Dips counts the tests of a part that is slow only at times.
 type Dips struct {
 	Slow  int  `json:"slow_tests"`
@@ -61,6 +51,9 @@ type Dips struct {
 
 func (d *Dips) String() string { return fmt.Sprintf("in %d of %d tests", d.Slow, d.Tests) }
 
+// IsPast reports whether the part was slow at times, but no longer is. Its node can then pass.
+func (c *Culprit) IsPast() bool { return c.Unsteady != nil && c.Unsteady.Past }
+
 // LongRounds returns how many long rounds the table should have when it is judged next, or 0 if it needs no more.
 func (r *Report) LongRounds() int { return r.longRounds }
 
@@ -69,11 +62,13 @@ func (r *Report) HasUnsteady() bool {
 	return r.slowLater || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil })
 }
 
+// canShowUnsteady reports whether the table has one run's tests of a network, and knows which ran together.
+func (t *Table) canShowUnsteady() bool {
+	return !t.OneMachine && !t.GPUs && !t.history && slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Test != 0 })
+}
+
 // flagUnsteady flags the parts that dip too often for chance or become slow, and decides whether more long rounds are needed.
-func (t *Table) flagUnsteady(r *Report, l Limits) {
-	if t.OneMachine || t.GPUs || t.history || !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Test != 0 }) {
-		return
-	}
+func (t *timeline) flagUnsteady(r *Report, l Limits) {
 	var ports []portDips
 	candidates := 0.0 // ports that chance could have picked
 	sets := t.findLags()
@@ -85,17 +80,18 @@ func (t *Table) flagUnsteady(r *Report, l Limits) {
 			candidates = float64(len(t.Nodes) * t.Rails)
 		}
 	}
-	if !slices.ContainsFunc(sets, func(p peerRounds) bool { return len(p.shares) > 0 }) {
-		t.noteVariation(r)
-	}
-	done, transfers := t.longRoundsDone(), t.longTransfers(r)
-	isRecovering := t.withdrawRecovered(r, done)
+	done, transfers := t.done, t.longTransfers(r)
+	isRecovering, slowPaths := t.withdrawRecovered(r), t.slowPathsByRail(transfers)
 	named := sliceutil.Filter(ports, func(d portDips) bool { return candidates*d.chance() <= maxChance })
 	for _, d := range named {
-		isConfirmed := candidates*d.longChance() <= maxFailChance && t.isOwnFault(d) && !d.hasCompanion(transfers)
-		t.flagDips(r, d, isConfirmed, done)
+		isConfirmed := candidates*d.longChance() <= maxFailChance && t.isOwnFault(d) && !d.hasCompanion(slowPaths[d.rail])
+		t.flagDips(r, d, isConfirmed)
 	}
-	isSlowingDown := t.flagSlowdowns(r, l, transfers, done)
+	isSlowingDown := t.flagSlowdowns(r, l, transfers)
+	hasPeers := slices.ContainsFunc(sets, func(p peerRounds) bool { return len(p.shares) > 0 })
+	if !hasPeers && !r.HasUnsteady() {
+		t.noteVariation(r)
+	}
 	isOpen := isRecovering || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil && c.Verdict != record.Fail })
 	if lead, ok := leadOf(ports, r.Sharing != nil && done == 0); ok && len(named) == 0 {
 		isOpen = isOpen || done == 0 || len(lead.inLongRounds().dips) > 0
@@ -135,22 +131,19 @@ func (t *Table) isOwnFault(d portDips) bool {
 }
 
 // hasCompanion reports whether another pair of the rail is slow about as often, as it would be behind the same uplink.
-func (d portDips) hasCompanion(transfers []longTransfer) bool {
-	most, slow := 0, map[railPath]int{}
-	for _, x := range transfers {
-		if x.first.Rail == d.rail && !d.isEndOf(x.first) {
-			slow[pathOf(x.first)] += len(x.slowTests())
-			most = max(most, slow[pathOf(x.first)])
-		}
+func (d portDips) hasCompanion(mostSlowFirst []slowPath) bool {
+	most := 0
+	if i := slices.IndexFunc(mostSlowFirst, func(p slowPath) bool { return !d.isEndOf(p.Sample) }); i >= 0 {
+		most = mostSlowFirst[i].slowTests
 	}
 	return float64(most) >= minCompanionShare*float64(len(d.inLongRounds().dips))/LongPartners
 }
 
-// flagDips reports a port whose dips are not chance, after so many long rounds.
-func (t *Table) flagDips(r *Report, d portDips, isConfirmed bool, done int) {
+// flagDips reports a port whose dips are not chance.
+func (t *timeline) flagDips(r *Report, d portDips, isConfirmed bool) {
 	c := t.culpritOf(d)
-	long, slow := sliceutil.Count(t.Long, d.isEndOf), len(d.inLongRounds().dips)
-	lags := sliceutil.Count(d.peers.lags, func(l lag) bool { return l.isLong && d.isEndOf(l.Sample) })
+	long, slow := len(t.long.of(d.node, d.isEndOf)), len(d.inLongRounds().dips)
+	lags := sliceutil.Count(d.lags, func(l *lag) bool { return l.isLong })
 	hasFailed := slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return o.Verdict == record.Fail && o.includes(&c) })
 	isFlagged := slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return o.established() && c.explains(&o) })
 	staysSlow := long > 0 && lags == long
@@ -158,7 +151,7 @@ func (t *Table) flagDips(r *Report, d portDips, isConfirmed bool, done int) {
 	if isConstant || hasFailed && !isConfirmed {
 		return // the rules for constant faults have it
 	}
-	c.Unsteady.Past = done >= MaxLongRounds && lags == 0
+	c.Unsteady.Past = t.done >= MaxLongRounds && lags == 0
 	switch {
 	case isConfirmed:
 		c.Verdict, c.Confidence = record.Fail, record.ConfidenceHigh
@@ -172,7 +165,7 @@ func (t *Table) flagDips(r *Report, d portDips, isConfirmed bool, done int) {
 }
 
 // culpritOf returns a warning about the part that has the dips.
-func (t *Table) culpritOf(d portDips) Culprit {
+func (t *timeline) culpritOf(d portDips) Culprit {
 	shown := sliceutil.Filter(d.dips, func(l *lag) bool { return l.Direction == OneWay })
 	if len(shown) == 0 {
 		shown = d.dips
@@ -182,7 +175,7 @@ func (t *Table) culpritOf(d portDips) Culprit {
 		Direction: shown[0].Direction,
 		GBps:      median(sliceutil.Map(shown, func(l *lag) float64 { return l.Value })),
 		Want:      straggler.SinglePair.Limit(median(sliceutil.Map(shown, func(l *lag) float64 { return l.typical }))),
-		Unsteady:  &Dips{Slow: len(d.dips), Tests: sliceutil.Count(t.Bandwidth, d.isEndOf) + sliceutil.Count(t.Long, d.isEndOf)},
+		Unsteady:  &Dips{Slow: len(d.dips), Tests: len(t.usual.of(d.node, d.isEndOf)) + len(t.long.of(d.node, d.isEndOf))},
 	}
 	if t.Rails > 1 {
 		c.Rails = []int{d.rail}
@@ -194,20 +187,20 @@ func (t *Table) culpritOf(d portDips) Culprit {
 			c.Kind = Undecided
 		}
 	}
-	others := sliceutil.Count(d.peers.lags, func(l lag) bool { return !d.isEndOf(l.Sample) })
+	others := len(d.peers.lags) - len(d.lags)
 	c.Why = []string{fmt.Sprintf("over %g %% slower than the pairs beside it %s, with %s; those pairs had %s",
 		100*straggler.SinglePair.Margin(), c.Unsteady, textfmt.Count(len(partners), "partner"), textfmt.Count(others, "such test"))}
 	return c
 }
 
 // noteDips states dips that are too few for a warning.
-func (t *Table) noteDips(r *Report, d portDips) {
+func (t *timeline) noteDips(r *Report, d portDips) {
 	if c := t.culpritOf(d); !slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return c.explains(&o) }) {
 		r.Notes = append(r.Notes, fmt.Sprintf("%s reached only %s, which can be chance", c.Subject(), c.got()))
 	}
 }
 
-// noteVariation counts the slow repeats of a table without peers, such as that of two nodes with one port each.
+// noteVariation counts the slow repeats of a table without peers, such as that of two nodes with one port each, if no finding has.
 func (t *Table) noteVariation(r *Report) {
 	all := slices.Concat(t.Bandwidth, t.Long)
 	slow := 0
@@ -223,24 +216,24 @@ func (t *Table) noteVariation(r *Report) {
 
 // withdrawRecovered makes a port unsteady that was flagged as always slow, but is mostly fast in the long rounds. It returns
 // whether another is fast only in the last of them.
-func (t *Table) withdrawRecovered(r *Report, done int) (isRecovering bool) {
+func (t *timeline) withdrawRecovered(r *Report) (isRecovering bool) {
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
-		if done == 0 || !c.isInOneNode() || !c.established() || c.GBps <= FailedGBps {
+		if t.done == 0 || !c.isInOneNode() || !c.established() || c.GBps <= FailedGBps {
 			continue
 		}
-		covers := func(s Sample) bool { return c.Covers(t, s) }
-		long := sliceutil.Filter(t.Long, covers)
+		covers := func(s Sample) bool { return c.Covers(t.Table, s) }
+		long := t.long.of(t.nodeOf(c), covers)
 		gbps := stats.Median(valuesOf(long))
 		if !t.showsRecovery(c, gbps) {
-			recent := window{LongPartners, done}.of(long)
+			recent := window{LongPartners, t.done}.of(long)
 			isRecovering = isRecovering || t.showsRecovery(c, stats.Median(valuesOf(recent)))
 			continue
 		}
 		isSlow := func(s Sample) bool { return straggler.SinglePair.Slow(s.Value, gbps) || s.Value < (c.GBps+gbps)/2 }
-		all := append(sliceutil.Filter(t.Bandwidth, covers), long...)
+		all := append(t.usual.of(t.nodeOf(c), covers), long...)
 		c.Unsteady = &Dips{Slow: sliceutil.Count(all, isSlow), Tests: len(all)}
-		c.Unsteady.Past = done >= MaxLongRounds && !slices.ContainsFunc(long, isSlow)
+		c.Unsteady.Past = t.done >= MaxLongRounds && !slices.ContainsFunc(long, isSlow)
 		c.Verdict, c.Confidence, c.Steady = record.Warn, record.ConfidenceMedium, false
 		c.Why = append(c.Why, "not confirmed: it reached "+formatGBps(gbps)+" in the long rounds")
 	}
@@ -249,9 +242,9 @@ func (t *Table) withdrawRecovered(r *Report, done int) (isRecovering bool) {
 
 // showsRecovery reports whether a bandwidth of the long rounds clears c. Long tests can be faster for all pairs, so after a
 // small gain it must also keep up with them.
-func (t *Table) showsRecovery(c *Culprit, gbps float64) bool {
-	peers := sliceutil.Filter(t.Long, func(s Sample) bool { return s.Direction == c.Direction && c.hasRail(s.Rail) && !c.touches(t, s) })
-	keepsUp := !c.likeOthers && len(peers) > 0 && !straggler.PairBandwidth.Slow(gbps, median(valuesOf(peers)))
+func (t *timeline) showsRecovery(c *Culprit, gbps float64) bool {
+	peers, hasPeers := t.longMedianWithout(c)
+	keepsUp := !c.likeOthers && hasPeers && !straggler.PairBandwidth.Slow(gbps, peers)
 	return gbps >= c.Want && (keepsUp || straggler.SinglePair.Slow(c.GBps, gbps))
 }
 

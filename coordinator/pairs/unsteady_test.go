@@ -18,6 +18,14 @@ type timedFabric struct {
 	share func(s Sample, now float64) float64 // of 48 GB/s
 }
 
+func newTimedFabric(nodes, rails int, share func(Sample, float64) float64) *timedFabric {
+	f := &timedFabric{Table: Table{Rails: rails, streamed: true}, share: share}
+	for n := range nodes {
+		f.Nodes = append(f.Nodes, fmt.Sprint("n", n))
+	}
+	return f
+}
+
 func (f *timedFabric) round(pairs [][2]int, seconds float64) (samples []Sample) {
 	for way, direction := range []Direction{OneWay, OneWay, Both} {
 		f.tests, f.now = f.tests+1, f.now+seconds
@@ -34,10 +42,7 @@ func (f *timedFabric) round(pairs [][2]int, seconds float64) (samples []Sample) 
 
 // judgeOverTime returns the last report, and the number of long rounds.
 func judgeOverTime(t *testing.T, nodes, rails int, share func(Sample, float64) float64) (r *Report, done int) {
-	f := &timedFabric{Table: Table{Rails: rails, streamed: true}, share: share}
-	for n := range nodes {
-		f.Nodes = append(f.Nodes, fmt.Sprint("n", n))
-	}
+	f := newTimedFabric(nodes, rails, share)
 	for _, round := range Rounds(nodes, 0) {
 		f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
 	}
@@ -155,9 +160,9 @@ func TestBandwidthIsBytesOverTime(t *testing.T) {
 }
 
 func TestFailedPortDoesNotHideAnUnsteadyOne(t *testing.T) {
-	always := slowWhen(0.5, port{1, 0}.isEndOf, func(float64) bool { return true })
+	constant := slowWhen(0.5, port{1, 0}.isEndOf, always)
 	forAMinute := slowWhen(0.5, port{1, 1}.isEndOf, func(now float64) bool { return now > 10 && now < 70 })
-	r, _ := judgeOverTime(t, 8, 2, func(s Sample, now float64) float64 { return always(s, now) * forAMinute(s, now) })
+	r, _ := judgeOverTime(t, 8, 2, product(constant, forAMinute))
 	got := map[string]record.Verdict{}
 	for _, c := range r.Culprits {
 		got[c.Subject()] = c.Verdict
