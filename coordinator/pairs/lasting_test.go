@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"busbw/reports/record"
@@ -225,6 +226,90 @@ func TestSlowTestsOfALonePairAreStatedOnce(t *testing.T) {
 		r, _ := judgeOverTime(t, 2, 1, slowWhen(0.5, anyPair, func(now float64) bool { return math.Mod(now, 20) > 20-seconds }))
 		if statements := len(r.Notes) + len(r.Findings()); r.Verdict() != want || statements != 1 {
 			t.Errorf("%g s of 20: %s with %q and %+v", seconds, r.Verdict(), r.Notes, r.Findings())
+		}
+	}
+}
+
+func TestLateLossIsJudgedByTheLevelOfItsRail(t *testing.T) {
+	f := newTimedFabric(8, 2, product(slowWhen(0.5, onFirstRail, always), slowWhen(0.88, port{1, 1}.isEndOf, after(10))))
+	if r, _ := f.judge(t, 0, Limits{UnlikeRails: true}); len(r.Culprits) != 1 || !slices.Equal(failedAlone(r), []string{"n1"}) {
+		t.Errorf("%+v", r.Findings())
+	}
+}
+
+func TestLateLossAfterFewRounds(t *testing.T) {
+	for rounds := 1; rounds <= 3; rounds++ {
+		for _, nodes := range []int{4, 10, 16} {
+			r, _ := newTimedFabric(nodes, 1, slowWhen(0.5, onNode1, after(10))).judge(t, rounds, Limits{GBps: 40, BothGBps: 40})
+			if !slices.Equal(failedAlone(r), []string{"n1"}) {
+				t.Errorf("%d nodes, %d rounds: %+v", nodes, rounds, r.Findings())
+			}
+		}
+	}
+}
+
+func TestOnlyTheFirstSignsOfASharedLossAreWithdrawn(t *testing.T) {
+	// All pairs fall after the first round, in which n0 is idle.
+	f := newTimedFabric(5, 2, slowWhen(0.5, anyPair, after(0.35)))
+	for _, round := range Rounds(5, 0) {
+		f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
+	}
+	all, rail := Culprit{Kind: All}, Culprit{Kind: Leaf, Nodes: f.Nodes, Rails: []int{0}}
+	for _, c := range []struct {
+		name   string
+		shared Culprit
+		rail   int
+		gbps   float64
+		stays  bool
+	}{
+		{"like all pairs", all, 0, 24, false},
+		{"slower", all, 0, 22, true},
+		{"faster", all, 0, 26, true},
+		{"like its rail", rail, 0, 24, false},
+		{"on another rail", rail, 1, 24, true},
+		{"on another leaf", Culprit{Kind: Leaf, Nodes: f.Nodes[1:]}, 0, 24, true},
+		{"beside a path", Culprit{Kind: Path, Nodes: f.Nodes[:2]}, 0, 24, true},
+	} {
+		c.shared.GBps = 24
+		r := &Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"n0"}, Rails: []int{c.rail}, GBps: c.gbps, Want: 40}}}
+		if f.timeline().withdrawFirstSigns(r, &c.shared); (len(r.Culprits) == 1) != c.stays {
+			t.Errorf("%s: %d culprits are left", c.name, len(r.Culprits))
+		}
+	}
+}
+
+func TestShareOfSlowTestsThatWarns(t *testing.T) {
+	table := &Table{Nodes: []string{"n0", "n1"}, Rails: 3}
+	onRail := func(rail, slow int) longTransfer {
+		s := Sample{A: 0, B: 1, Rail: rail, Value: 48}
+		x := longTransfer{first: s, long: slices.Repeat([]Sample{s}, 200), want: 45}
+		for i := range slow {
+			x.long[i].Value = 24
+		}
+		return x
+	}
+	if f := table.oftenSlow(&Report{}, []longTransfer{onRail(0, 20), onRail(1, 20), onRail(2, 0)}); f != nil {
+		t.Errorf("a tenth: %+v", f)
+	}
+	f := table.oftenSlow(&Report{}, []longTransfer{onRail(0, 21), onRail(1, 20), onRail(2, 20), onRail(2, 21)})
+	if f == nil || f.Subject != "pairs of rail 0, 2" || !strings.HasSuffix(f.Got, "in 62 of 600 tests") {
+		t.Errorf("over a tenth: %+v", f)
+	}
+}
+
+func TestLongRoundsGoOnUntilALossIsDecided(t *testing.T) {
+	late, early := slowWhen(0.88, onNode1, after(38)), slowWhen(0.88, onNode1, func(now float64) bool { return now < 4 })
+	for _, c := range []struct {
+		name   string
+		share  func(Sample, float64) float64
+		rounds int
+	}{
+		{"a port, by 12 %", late, 40},
+		{"a port that was slow at first too", product(early, late), LastingRounds},
+		{"one pair, once", slowWhen(0.88, func(s Sample) bool { return pairOf(s.A, s.B) == pairOf(0, 7) }, after(46)), MinLongRounds},
+	} {
+		if r, done := judgeOverTime(t, 8, 1, c.share); done != c.rounds || r.Found() != (done > MinLongRounds) {
+			t.Errorf("%s: %s after %d long rounds, want %d", c.name, r.Verdict(), done, c.rounds)
 		}
 	}
 }

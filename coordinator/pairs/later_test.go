@@ -1,6 +1,7 @@
 package pairs
 
 import (
+	"slices"
 	"testing"
 
 	"busbw/reports/findingid"
@@ -80,6 +81,26 @@ func TestLaterSuspectsAreAddedToEarlierOnes(t *testing.T) {
 		earlier := &Report{Culprits: suspects(24, "a", "b"), Good: []string{"c", "d", "e"}}
 		if r := earlier.WithFindingsOf(&Report{Culprits: suspects(gbps, "c", "d")}); len(r.Culprits) != 2 || len(r.Good) != 1 {
 			t.Errorf("%g GB/s: %v pass beside %+v", gbps, r.Good, r.Culprits)
+		}
+	}
+}
+
+func TestOnlyANewFaultBecameSlow(t *testing.T) {
+	node, itsPort := Culprit{Kind: Node, Nodes: []string{"a"}}, Culprit{Kind: Port, Nodes: []string{"a"}, Rails: []int{4}}
+	for _, c := range []struct {
+		name           string
+		earlier, later Culprit
+		isNew          bool
+	}{
+		{"a port of a slow node", node, itsPort, false},
+		{"the node of a slow port", itsPort, node, false},
+		{"another node", node, Culprit{Kind: Node, Nodes: []string{"b"}}, true},
+	} {
+		c.earlier.Verdict, c.earlier.GBps, c.later.Verdict, c.later.GBps = record.Warn, 24, record.Fail, 24
+		earlier := &Report{Culprits: []Culprit{c.earlier}, Notes: []string{"first", "both"}}
+		r := earlier.WithFindingsOf(&Report{Culprits: []Culprit{c.later}, Notes: []string{"both", "later"}})
+		if i := slices.IndexFunc(r.Culprits, c.later.isSamePart); i < 0 || r.Culprits[i].BecameSlow() != c.isNew || len(r.Notes) != 3 {
+			t.Errorf("%s: %+v, with notes %q", c.name, r.Culprits, r.Notes)
 		}
 	}
 }

@@ -42,17 +42,20 @@ func (f *timedFabric) round(pairs [][2]int, seconds float64) (samples []Sample) 
 
 // judgeOverTime returns the last report, and the number of long rounds.
 func judgeOverTime(t *testing.T, nodes, rails int, share func(Sample, float64) float64) (r *Report, done int) {
-	f := newTimedFabric(nodes, rails, share)
-	for _, round := range Rounds(nodes, 0) {
+	return newTimedFabric(nodes, rails, share).judge(t, 0, Limits{GBps: 40, BothGBps: 40})
+}
+
+func (f *timedFabric) judge(t *testing.T, usualRounds int, l Limits) (r *Report, done int) {
+	for _, round := range Rounds(len(f.Nodes), usualRounds) {
 		f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
 	}
-	rounds := RoundsToRepeat(nodes, 0)
+	rounds := RoundsToRepeat(len(f.Nodes), usualRounds)
 	for wanted := MinLongRounds; done < wanted; wanted = r.LongRounds() {
 		for ; done < wanted; done++ {
 			f.Long = append(f.Long, f.round(rounds[done%len(rounds)], 1)...)
 		}
 		var err error
-		if r, err = Judge(&f.Table, Limits{GBps: 40, BothGBps: 40}); err != nil {
+		if r, err = Judge(&f.Table, l); err != nil {
 			t.Fatal(err)
 		}
 	}
