@@ -237,6 +237,16 @@ func TestLateLossIsJudgedByTheLevelOfItsRail(t *testing.T) {
 	}
 }
 
+func TestLongTestsAreJudgedByTheLimitOfTheirDirection(t *testing.T) {
+	inBoth := func(s Sample) bool { return s.Direction == Both }
+	for share, want := range map[float64]record.Verdict{0.99: record.Pass, 0.5: record.Fail} {
+		f := newTimedFabric(3, 1, product(slowWhen(0.7, inBoth, always), slowWhen(share, inBoth, after(10))))
+		if r, _ := f.judge(t, 0, Limits{GBps: 45, BothGBps: 30}); r.Verdict() != want {
+			t.Errorf("%g remains: %+v", share, r.Findings())
+		}
+	}
+}
+
 func TestLateLossAfterFewRounds(t *testing.T) {
 	for rounds := 1; rounds <= 3; rounds++ {
 		for _, nodes := range []int{4, 10, 16} {

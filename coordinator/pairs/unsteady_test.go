@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/stats"
 )
 
 // A timedFabric measures rounds as package bench does. A usual test takes 0.1 s, and a long one 1 s.
@@ -172,5 +173,44 @@ func TestFailedPortDoesNotHideAnUnsteadyOne(t *testing.T) {
 	}
 	if len(got) != 2 || got["n1 rail 0"] != record.Fail || got["n1 rail 1"] != record.Warn {
 		t.Errorf("%v, want a failure of rail 0 and a warning for rail 1", got)
+	}
+}
+
+func TestDipsOfTheUsualRoundsAskForLongRounds(t *testing.T) {
+	for _, c := range []struct {
+		slowRounds, longRounds int
+		want                   record.Verdict
+	}{{0, 0, record.Pass}, {1, MinLongRounds, record.Pass}, {6, MinLongRounds, record.Warn}} {
+		const testsPerRound = 3
+		f := newTimedFabric(16, 2, func(s Sample, _ float64) float64 {
+			round, isFirstTest := (s.Test-1)/testsPerRound, s.Test%testsPerRound == 1
+			return 1 - 0.5*float64(stats.Bit(port{1, 0}.isEndOf(s) && isFirstTest && round < c.slowRounds))
+		})
+		for _, round := range Rounds(16, 0) {
+			f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
+		}
+		for _, s := range slices.Clone(f.Bandwidth) { // the slow tests are fast when repeated
+			if s.Value < 48 {
+				f.tests++
+				s.Value, s.Alone, s.Test = 48, true, f.tests
+				f.Bandwidth = append(f.Bandwidth, s)
+			}
+		}
+		r, err := Judge(&f.Table, Limits{GBps: 40, BothGBps: 40})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r.LongRounds() != c.longRounds || r.Verdict() != c.want || (len(r.Notes) > 0) != (c.slowRounds == 1) {
+			t.Errorf("%d slow rounds: %s, %d long rounds, notes %q", c.slowRounds, r.Verdict(), r.LongRounds(), r.Notes)
+		}
+	}
+}
+
+func TestOnlyLongRoundsConfirmDips(t *testing.T) {
+	// The 47 usual rounds end after 14 s.
+	inUsualRounds := func(now float64) bool { return now < 14 && math.Mod(now, 1) < 0.3 }
+	r, _ := judgeOverTime(t, 48, 1, slowWhen(0.5, port{1, 0}.isEndOf, inUsualRounds))
+	if r.Verdict() != record.Warn {
+		t.Errorf("%s: %+v", r.Verdict(), r.Findings())
 	}
 }
