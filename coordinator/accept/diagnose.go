@@ -275,7 +275,7 @@ func (in *Input) typical(c *pairs.Culprit) float64 {
 
 // loopbackOf returns the loopback test of a culprit's port, or nil if it was not tested while it was slow.
 func (in *Input) loopbackOf(c *pairs.Culprit) *judgedDevice {
-	if c.BecameSlow() {
+	if c.WasFaster() {
 		return nil
 	}
 	rail, hasOnePort := 0, len(sliceutil.Distinct(in.index().ports[c.Nodes[0]])) == 1

@@ -41,7 +41,7 @@ const (
 	nodeOrUplinks
 
 	oneMachine
-	allBecameSlow
+	allWereFaster
 	tcpInsteadOfRDMA
 	slowerInterface
 	everySlot
@@ -152,7 +152,7 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 		return cableWithErrors, high, errors
 	case errors != nil:
 		return cableWithErrors, medium, errors
-	case d.culprit.BecameSlow():
+	case d.culprit.WasFaster():
 		return portBecameSlow, medium, nil
 	case setting != nil && !d.isFastAlone():
 		return tuning, medium, setting
@@ -234,8 +234,8 @@ func (d *diagnosis) causeOfAllPairs() (reason, string) {
 		return gpuDirectPath, high
 	case d.culprit.OneMachine:
 		return oneMachine, low
-	case d.culprit.BecameSlow():
-		return allBecameSlow, medium
+	case d.culprit.WasFaster():
+		return allWereFaster, medium
 	case d.overTCP == limitForRDMA:
 		return tcpInsteadOfRDMA, high
 	case d.fasterInterface != "":

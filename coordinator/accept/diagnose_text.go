@@ -112,8 +112,8 @@ func (d *diagnosis) networkText() (cause, remedy string) {
 	case oneMachine:
 		return "the nodes are workers on one machine: they share its CPUs, memory and loopback interface",
 			"measure between machines, or use a limit for one machine"
-	case allBecameSlow:
-		return "other traffic, or a fault under load: the pairs were faster in earlier tests", pairs.SharedSlowdownRemedy
+	case allWereFaster:
+		return "other traffic, or a fault under load: the pairs were faster at another time", pairs.SharedSlowdownRemedy
 	case tcpInsteadOfRDMA:
 		return "the pairs ran over TCP, which cannot reach a limit meant for RDMA",
 			"see the run's header for why RDMA was not used; busbw check examines the ports"

@@ -185,7 +185,7 @@ func (in *Input) withFailedRate(m record.Measured, node string, lv pairs.Level) 
 	for i := range in.Pairs.Culprits {
 		c := &in.Pairs.Culprits[i]
 		isSlower := lv.Covers(c) && c.GBps > 0 && c.GBps < m.Value
-		varies := c.Unsteady != nil || c.BecameSlow()
+		varies := c.Unsteady != nil || c.WasFaster()
 		mayBeOwn := blames(c, node) || varies && c.Kind == pairs.Undecided && slices.Contains(c.Nodes, node)
 		if (c.Verdict != record.Fail && !varies) || !isSlower || !mayBeOwn {
 			continue

@@ -22,7 +22,7 @@ type sharing struct {
 	paired int // that took part in the tests between nodes
 	trials map[trialKey]*trial
 
-	becameSlow bool // a rail or all pairs were faster earlier, which no setting explains
+	wasFaster bool // a rail or all pairs were faster at another time, which no setting explains
 }
 
 // A trialKey is equal for the findings of one check or speed test, on all nodes and devices.
@@ -96,8 +96,8 @@ func lowestLikePeers(rates []float64, limit float64) float64 {
 // newSharing compares the findings of the input's nodes.
 func (in *Input) newSharing(lists ...[]record.Finding) *sharing {
 	s := &sharing{trials: map[trialKey]*trial{}}
-	s.becameSlow = in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
-		return c.BecameSlow() && c.Verdict == record.Fail && (c.Kind == pairs.All || c.Kind == pairs.Leaf)
+	s.wasFaster = in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
+		return c.WasFaster() && c.Verdict == record.Fail && (c.Kind == pairs.All || c.Kind == pairs.Leaf)
 	})
 	silent := map[string]bool{} // has every node
 	forEach(lists, func(f *record.Finding) {
@@ -329,7 +329,7 @@ func (s *sharing) summary() string {
 	}
 	what = append(what, "miss "+countInWords(limits, "limit"))
 	by, suspect := "by", "a setting or the limit"
-	if s.becameSlow && len(checks) == 0 {
+	if s.wasFaster && len(checks) == 0 {
 		suspect = "other traffic, or a fault under load"
 	} else if limits > 1 {
 		suspect = "a setting or the limits"

@@ -30,6 +30,7 @@ type changingFabric struct {
 	rng    *rand.Rand
 	began  time.Time
 	faulty *simcluster.Port
+	second string                           // another node with a fault
 	share  func(from, to, rail int) float64 // of the healthy rate, at this moment
 }
 
@@ -67,17 +68,36 @@ func (f *changingFabric) halvePort(isSlow func() bool) {
 	}
 }
 
-// unsteadyPort is slow for a quarter of the time, in spells of 5 s on average.
-func (f *changingFabric) unsteadyPort() {
+// spells are a quarter of the time, and last 5 s on average.
+func (f *changingFabric) spells() (isSlow func() bool) {
 	from, until := 0.0, -100.0
-	f.halvePort(func() bool {
+	return func() bool {
 		for until < f.seconds() {
 			from = until + 15*f.rng.ExpFloat64()
 			until = from + 5*f.rng.ExpFloat64()
 		}
 		return from <= f.seconds()
-	})
+	}
 }
+
+func (f *changingFabric) unsteadyPort() { f.halvePort(f.spells()) }
+
+// withSecondPort adds to the unsteady port one of another node on its rail, which has half its rate whenever isSlow.
+func (f *changingFabric) withSecondPort(isSlow func() bool) {
+	f.unsteadyPort()
+	first, node := f.share, (f.faulty.Node+1+f.rng.IntN(f.Nodes-1))%f.Nodes
+	f.second = simcluster.Host(node)
+	f.share = func(from, to, rail int) float64 {
+		if rail == f.faulty.Rail && (from == node || to == node) && isSlow() {
+			return 0.5
+		}
+		return first(from, to, rail)
+	}
+}
+
+func (f *changingFabric) besideSlowPort() { f.withSecondPort(func() bool { return true }) }
+
+func (f *changingFabric) besideUnsteadyPort() { f.withSecondPort(f.spells()) }
 
 func (f *changingFabric) retest() {
 	f.unsteadyPort()
@@ -162,7 +182,7 @@ func (n *unsteadyCounts) add(f *changingFabric, got *AcceptResult) {
 	n.named += stats.Bit(isNamed && !slices.Contains(got.Passing(), host))
 	n.failed += stats.Bit(slices.Contains(got.Statuses(), accept.NodeStatus{Node: host, Status: accept.Failed}))
 	n.wronged += stats.Bit(slices.ContainsFunc(got.Statuses(), func(s accept.NodeStatus) bool {
-		return s.Node != host && s.Status == accept.Failed
+		return s.Node != host && s.Node != f.second && s.Status == accept.Failed
 	}))
 	n.gpuDirect += stats.Bit(slices.ContainsFunc(got.Diagnoses, func(d accept.Diagnosis) bool {
 		return strings.Contains(d.Cause, "GPUDirect")
@@ -181,7 +201,9 @@ func TestUnsteadyRates(t *testing.T) {
 		isFaulty bool
 		nodes    []int
 	}{
-		{"port", (*changingFabric).unsteadyPort, true, []int{2, 4, 16}},
+		{"port", (*changingFabric).unsteadyPort, true, []int{2, 3, 4, 16}},
+		{"slow-neighbor", (*changingFabric).besideSlowPort, true, []int{4, 16}},
+		{"unsteady-neighbor", (*changingFabric).besideUnsteadyPort, true, []int{4, 16}},
 		{"retest", (*changingFabric).retest, true, []int{16}},
 		{"burst", (*changingFabric).burst, false, []int{4, 16}},
 		{"collisions", (*changingFabric).collisions, false, []int{4, 16}},
@@ -204,7 +226,8 @@ func TestUnsteadyRates(t *testing.T) {
 				}
 				t.Logf("of %d: accepted %d, port named %d, its node failed %d, a healthy one %d, GPUDirect blamed %d; mean %.0f s",
 					*seedCount, n.accepted, n.named, n.failed, n.wronged, n.gpuDirect, n.seconds/float64(*seedCount))
-				if n.wronged > 0 || row.isFaulty && nodes >= 4 && 10*n.named < 9*int(*seedCount) {
+				hasGoal := row.isFaulty && nodes >= 4 && !strings.HasSuffix(row.name, "neighbor")
+				if n.wronged > 0 || hasGoal && 10*n.named < 9*int(*seedCount) {
 					t.Error("want the port named in 9 of 10 acceptances, and no healthy node failed")
 				}
 			})
@@ -332,7 +355,7 @@ func TestPartThatIsSlowInAllLongRounds(t *testing.T) {
 				t.Error("a limit that was reached before is in doubt")
 			}
 			for _, d := range got.Diagnoses {
-				if !strings.Contains(d.Cause, "faster in earlier tests") || strings.Contains(fmt.Sprint(d.Not), "loopback") {
+				if !strings.Contains(d.Cause, "faster ") || strings.Contains(fmt.Sprint(d.Not), "loopback") {
 					t.Errorf("explained as a constant fault: %s; %s", d.Cause, d.Not)
 				}
 			}
@@ -466,6 +489,39 @@ func TestLaterLossOfAllPairsLeavesAPortFailed(t *testing.T) {
 		f.opts.LongRounds = pairs.LastingRounds
 		if got := f.accept(t); statusLetters(got.Report) != "ufuu" {
 			t.Errorf("statuses %s\n%s", statusLetters(got.Report), screenOf(t, got.Report))
+		}
+	})
+}
+
+func TestUnsteadyPortIsNoPartnerOnNCCL(t *testing.T) {
+	simulate(t, "three nodes", func(t *testing.T) {
+		f := newChangingFabric(t, 3, 1)
+		f.halvePort(func() bool { return int(f.seconds())%13 < 4 })
+		f.opts.LongRounds = pairs.MaxLongRounds
+		got := f.accept(t)
+		if statuses := statusLetters(got.Report); statuses[f.faulty.Node] != 'u' || strings.Contains(statuses, "f") {
+			t.Errorf("statuses %s with faulty port %v", statuses, f.faulty)
+		}
+		for _, r := range readResults(t, filepath.Join(got.Dir, "pairs-nccl.jsonl.zst")) {
+			if len(r.Hosts) != 2 || slices.Contains(r.Hosts, simcluster.Host(f.faulty.Node)) {
+				t.Fatalf("NCCL's pairs ran on %v", r.Hosts)
+			}
+		}
+	})
+}
+
+func TestLoadBeforeFastLongRoundsBlamesNoSlot(t *testing.T) {
+	simulate(t, "all pairs at 60 %", func(t *testing.T) {
+		f := newChangingFabric(t, 4, 1)
+		f.share = func(_, _, _ int) float64 {
+			const usualTests = 20 // with their repeats
+			return 1 - 0.4*float64(stats.Bit(f.Commands[launch.KindStreamStart] <= usualTests))
+		}
+		f.opts.LongRounds = pairs.MinLongRounds
+		got := f.accept(t)
+		hasRemedy := len(got.Diagnoses) > 0 && got.Diagnoses[0].Do == pairs.SharedSlowdownRemedy
+		if statusLetters(got.Report) != "uuuu" || !hasRemedy || !strings.Contains(got.Conclusion.Next, "--long-rounds") {
+			t.Error(screenOf(t, got.Report))
 		}
 	})
 }

@@ -15,6 +15,7 @@
 // These steps take the best of repeated samples, so they miss a port that is slow only at times. For that, Judge counts the
 // samples that were slow while others of the same test were fast (dips.go). It asks for long rounds if one port has too many, and
 // only those rounds can fail it (unsteady.go). A loss that begins in them and stays is judged by the three steps again (lasting.go).
+// A port whose dips another slow port hides gets a warning (recurring.go), and so does one that recovers (recovered.go).
 //
 // Where the data cannot decide, the [Report] proposes further measurements.
 //

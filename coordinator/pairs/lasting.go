@@ -39,9 +39,9 @@ type longTransfer struct {
 	isShared bool // a link that it shares with those pairs may slow it, so it is compared only with itself
 }
 
-// slowTests returns the bandwidths that are clearly below that of the first test.
-func (x longTransfer) slowTests() []float64 {
-	return sliceutil.Filter(valuesOf(x.long), func(v float64) bool { return v < x.want && straggler.SinglePair.Slow(v, x.first.Value) })
+// isSlow reports whether a bandwidth is clearly below that of the first test.
+func (x longTransfer) isSlow(gbps float64) bool {
+	return gbps < x.want && straggler.SinglePair.Slow(gbps, x.first.Value)
 }
 
 func (t *Table) longTransfers(r *Report) (transfers []longTransfer) {
@@ -65,6 +65,9 @@ func (t *Table) longTransfers(r *Report) (transfers []longTransfer) {
 			continue
 		}
 		x := longTransfer{first: earlier[0], long: long, want: r.Levels[level].Slow, limit: r.Levels[level].Absolute}
+		if typical := median(valuesOf(long)); r.Sharing == nil && typical >= x.want && straggler.SinglePair.Slow(x.first.Value, typical) {
+			x.first.Value = typical // that test fell into a slow spell
+		}
 		wasFasterAlone := r.Sharing != nil || straggler.PairBandwidth.Slow(x.first.Value, slices.Max(valuesOf(earlier)))
 		if x.first.Value < x.want && wasFasterAlone && t.hasPeersOnRail() {
 			x.want, x.limit, x.isShared = sharedShare*x.first.Value, 0, true
@@ -94,18 +97,22 @@ func (w window) hasSlowed(x longTransfer) bool {
 	return w.done >= w.last && w.isSlow(x) && straggler.PairBandwidth.Slow(w.best(x), x.first.Value)
 }
 
-// flagSlowdowns reports what has become slow in the long rounds. It returns whether more rounds would show if a loss lasts.
-func (t *timeline) flagSlowdowns(r *Report, l Limits, transfers []longTransfer) (isOpen bool) {
-	if t.done == 0 {
-		return false
+// flagSlowdowns reports what has become slow in the long rounds, and stayed so.
+func (t *timeline) flagSlowdowns(r *Report, l Limits, transfers []longTransfer) {
+	if w := (window{LastingRounds, t.done}); w.done >= w.last {
+		t.flagLasting(r, l, transfers, w)
+		t.flagUnlocated(r, transfers, w)
 	}
-	w := window{LastingRounds, t.done}
-	t.flagLasting(r, l, transfers, w)
-	t.flagUnlocated(r, transfers, w)
-	if f := cmp.Or(t.oftenSlow(r, transfers), t.belowLimit(r, transfers, w)); f != nil {
+}
+
+// warnOfSlowTests reports the slow long tests that no culprit explains.
+func (t *timeline) warnOfSlowTests(r *Report, transfers []longTransfer) {
+	if t.done == 0 {
+		return
+	}
+	if f := cmp.Or(t.oftenSlow(r, transfers), t.belowLimit(r, transfers, window{LastingRounds, t.done})); f != nil {
 		r.Fabric, r.slowLater = append(r.Fabric, *f), true
 	}
-	return t.isSlowingDown(r, transfers, t.done)
 }
 
 // flagLasting applies the rules for constant faults to the best that each transfer has reached in the window.
@@ -135,7 +142,7 @@ func (t *timeline) flagLasting(r *Report, l Limits, transfers []longTransfer, w 
 		if mayBeShared := c.isInOneNode() && slices.ContainsFunc(slowed, isOtherPair); mayBeShared || !c.established() {
 			c.Verdict, c.Confidence = record.Warn, record.ConfidenceMedium
 		}
-		c.becameSlow = true
+		c.wasFaster = true
 		c.Why = append(c.Why, w.evidence())
 		t.withdrawFirstSigns(r, &c)
 		r.addLaterCulprit(c)
@@ -200,7 +207,7 @@ func (t *Table) flagUnlocated(r *Report, transfers []longTransfer, w window) {
 	}
 	slices.Sort(ends)
 	r.addLaterCulprit(Culprit{
-		Kind: Undecided, Nodes: slices.Compact(ends), Verdict: record.Warn, Confidence: record.ConfidenceLow, becameSlow: true,
+		Kind: Undecided, Nodes: slices.Compact(ends), Verdict: record.Warn, Confidence: record.ConfidenceLow, wasFaster: true,
 		Direction: left[0].first.Direction, GBps: w.best(left[0]), Want: left[0].want,
 		Why: []string{w.evidence()}, Decide: SharedSlowdownRemedy,
 	})
@@ -217,13 +224,17 @@ func (r *Report) hasCulpritFor(t *Table, s Sample, gbps float64) bool {
 		case c.Kind == Uplink: // it lists no nodes
 			return c.Verdict == record.Fail && c.hasRail(s.Rail)
 		case c.Kind == Path:
-			return c.hasRail(s.Rail) && slices.Contains(c.Nodes, t.Nodes[s.A]) && slices.Contains(c.Nodes, t.Nodes[s.B])
+			return c.hasRail(s.Rail) && c.hasBothEnds(t, s)
 		}
 		return c.touches(t, s)
 	})
 }
 
 func (c *Culprit) hasRail(rail int) bool { return c.Rails == nil || slices.Contains(c.Rails, rail) }
+
+func (c *Culprit) hasBothEnds(t *Table, s Sample) bool {
+	return slices.Contains(c.Nodes, t.Nodes[s.A]) && slices.Contains(c.Nodes, t.Nodes[s.B])
+}
 
 // touches is like Covers, but for any direction.
 func (c *Culprit) touches(t *Table, s Sample) bool {
@@ -232,8 +243,11 @@ func (c *Culprit) touches(t *Table, s Sample) bool {
 
 // isSlowingDown reports whether a part that has not failed is slow now, but not for long enough to judge it. That is a port in its
 // last test with each partner, or a transfer in its last three, which random collisions rarely are, or one that has collapsed.
-func (t *Table) isSlowingDown(r *Report, transfers []longTransfer, done int) bool {
-	last, lastThree, lasting := window{LongPartners, done}, window{3 * LongPartners, done}, window{LastingRounds, done}
+func (t *timeline) isSlowingDown(r *Report, transfers []longTransfer) bool {
+	if t.done == 0 {
+		return false
+	}
+	last, lastThree, lasting := window{LongPartners, t.done}, window{3 * LongPartners, t.done}, window{LastingRounds, t.done}
 	failed := sliceutil.Filter(r.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail && c.isInOneNode() && !c.likeOthers })
 	isFast := map[int]bool{} // by unit
 	for _, x := range transfers {
@@ -247,7 +261,7 @@ func (t *Table) isSlowingDown(r *Report, transfers []longTransfer, done int) boo
 			return false
 		}
 		ends := t.units(x.first)
-		hasFailed := slices.ContainsFunc(failed, func(c Culprit) bool { return c.touches(t, x.first) })
+		hasFailed := slices.ContainsFunc(failed, func(c Culprit) bool { return c.touches(t.Table, x.first) })
 		hasSlowEnd := !isFast[ends[0]] || !isFast[ends[1]]
 		return !hasFailed && (hasCollapsed || hasSlowEnd || lastThree.hasSlowed(x))
 	})
@@ -257,11 +271,13 @@ func (t *Table) isSlowingDown(r *Report, transfers []longTransfer, done int) boo
 func (t *Table) oftenSlow(r *Report, transfers []longTransfer) *record.Finding {
 	slow, tests := make([][]float64, t.Rails), make([]int, t.Rails)
 	for _, x := range transfers {
-		rail := x.first.Rail
-		tests[rail] += len(x.long)
-		if gbps := x.slowTests(); len(gbps) > 0 && !r.hasCulpritFor(t, x.first, median(gbps)) {
+		rail, gbps := x.first.Rail, sliceutil.Filter(valuesOf(x.long), x.isSlow)
+		if len(gbps) > 0 && !r.hasCulpritFor(t, x.first, median(gbps)) {
 			slow[rail] = append(slow[rail], gbps...)
+		} else if r.hasFlaggedEnd(t, x.first) {
+			continue // its tests say nothing about the rest of the rail
 		}
+		tests[rail] += len(x.long)
 	}
 	var rails []int
 	var gbps []float64

@@ -186,7 +186,7 @@ func TestLaterLossOfManyPairsClearsNoFailedPort(t *testing.T) {
 		for part, has := range map[string]func(Sample) bool{"every pair": anyPair, "rail": onFirstRail} {
 			for nodes := c.minNodes; nodes <= 12; nodes++ {
 				own, shared := slowWhen(0.5, port{1, 0}.isEndOf, c.isSlow), slowWhen(0.5, has, after(c.from))
-				r, _ := judgeOverTime(t, nodes, 1+nodes%2, func(s Sample, now float64) float64 { return min(own(s, now), shared(s, now)) })
+				r, _ := judgeOverTime(t, nodes, 1+nodes%2, slowest(own, shared))
 				isNamed := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.isInOneNode() && c.Nodes[0] == "n1" })
 				if hasFailed := slices.Equal(failedAlone(r), []string{"n1"}); !isNamed || c.name == "constant" && !hasFailed {
 					t.Errorf("%s, then %s of %d nodes: %+v", c.name, part, nodes, r.Findings())

@@ -14,8 +14,8 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 	both := *r
 	both.Culprits, both.Good, both.Fabric = slices.Clone(r.Culprits), slices.Clone(r.Good), slices.Clone(r.Fabric)
 	for _, c := range later.Culprits {
-		if c.Unsteady == nil && !c.becameSlow && !slices.ContainsFunc(r.Culprits, c.repeats) {
-			c.becameSlow, c.Why = true, append(slices.Clone(c.Why), "it was faster in the pair stage")
+		if c.Unsteady == nil && !c.wasFaster && !slices.ContainsFunc(r.Culprits, c.repeats) {
+			c.wasFaster, c.Why = true, append(slices.Clone(c.Why), "it was faster in the pair stage")
 		}
 		both.addLaterCulprit(c)
 	}
@@ -28,8 +28,8 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 	return &both
 }
 
-// BecameSlow reports whether the part was faster in earlier pair tests.
-func (c *Culprit) BecameSlow() bool { return c.becameSlow }
+// WasFaster reports whether the part was faster in other pair tests. For a port, those were earlier.
+func (c *Culprit) WasFaster() bool { return c.wasFaster }
 
 func (c *Culprit) isSamePart(other Culprit) bool {
 	return other.Subject() == c.Subject() && (c.Kind != Undecided || slices.Equal(c.Nodes, other.Nodes)) // its subject may name none

@@ -67,7 +67,7 @@ func TestPartThatBecomesSlowerHasItsLaterRate(t *testing.T) {
 	}
 	for later, want := range map[float64]float64{23: 23, 45: 46, 47: 46} {
 		r := at(46).WithFindingsOf(at(later))
-		if c := r.Culprits[0]; len(r.Culprits) != 1 || c.GBps != want || c.BecameSlow() != (want < 46) {
+		if c := r.Culprits[0]; len(r.Culprits) != 1 || c.GBps != want || c.WasFaster() != (want < 46) {
 			t.Errorf("46, then %g GB/s: %+v", later, r.Culprits)
 		}
 	}
@@ -99,7 +99,7 @@ func TestOnlyANewFaultBecameSlow(t *testing.T) {
 		c.earlier.Verdict, c.earlier.GBps, c.later.Verdict, c.later.GBps = record.Warn, 24, record.Fail, 24
 		earlier := &Report{Culprits: []Culprit{c.earlier}, Notes: []string{"first", "both"}}
 		r := earlier.WithFindingsOf(&Report{Culprits: []Culprit{c.later}, Notes: []string{"both", "later"}})
-		if i := slices.IndexFunc(r.Culprits, c.later.isSamePart); i < 0 || r.Culprits[i].BecameSlow() != c.isNew || len(r.Notes) != 3 {
+		if i := slices.IndexFunc(r.Culprits, c.later.isSamePart); i < 0 || r.Culprits[i].WasFaster() != c.isNew || len(r.Notes) != 3 {
 			t.Errorf("%s: %+v, with notes %q", c.name, r.Culprits, r.Notes)
 		}
 	}

@@ -182,8 +182,9 @@ func (lv Level) Notes() []string {
 	if !isLower || lv.oneMachine || lv.Below {
 		return nil
 	}
+	typical, upper := formatDistinct(lv.Typical, lv.upper)
 	note := fmt.Sprintf("%s: the typical pair reaches %s, and some reach %s, perhaps because they share a switch",
-		lv.Label(), formatGBps(lv.Typical), formatGBps(lv.upper))
+		lv.Label(), typical, upper)
 	if lv.Absolute == 0 {
 		note += "; it takes a limit (--min, --min-both) to judge the lower level"
 	}

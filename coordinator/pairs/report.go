@@ -58,7 +58,7 @@ type Culprit struct {
 	undirected bool     // see Table.Undirected
 	leaves     []string // of an uplink: those that Leaf names
 	likeOthers bool     // it misses the limit without standing out
-	becameSlow bool     // see BecameSlow
+	wasFaster  bool     // see WasFaster
 }
 
 // Label returns the direction in which the culprit is slow in words, or "per pair" if the values have no direction.

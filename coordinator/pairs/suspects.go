@@ -1,7 +1,6 @@
 package pairs
 
 import (
-	"cmp"
 	"slices"
 
 	"busbw/reports/sliceutil"
@@ -51,7 +50,7 @@ func (t *Table) timeline() *timeline {
 	return &timeline{t, t.indexByNode(t.Bandwidth), t.indexByNode(t.Long), t.longRoundsDone(), map[peerSet][]float64{}}
 }
 
-// nodeOf returns the index of the node of a culprit that has only one.
+// nodeOf returns the index of the first node of a culprit.
 func (t *Table) nodeOf(c *Culprit) int { return slices.Index(t.Nodes, c.Nodes[0]) }
 
 // longMedianWithout returns the median of the long tests that have the rails and direction of c, but not its node.
@@ -72,26 +71,4 @@ func (t *timeline) longMedianWithout(c *Culprit) (gbps float64, ok bool) {
 		}
 	}
 	return all[middle], true
-}
-
-// A slowPath is a pair on one rail, with the number of its slow long tests.
-type slowPath struct {
-	Sample
-	slowTests int
-}
-
-// slowPathsByRail returns the pairs of each rail, those with the most slow tests first.
-func (t *Table) slowPathsByRail(transfers []longTransfer) [][]slowPath {
-	byRail := make([][]slowPath, t.Rails)
-	for _, ways := range sliceutil.GroupBy(transfers, func(x longTransfer) railPath { return pathOf(x.first) }) {
-		p := slowPath{Sample: ways[0].first}
-		for _, x := range ways {
-			p.slowTests += len(x.slowTests())
-		}
-		byRail[p.Rail] = append(byRail[p.Rail], p)
-	}
-	for _, paths := range byRail {
-		slices.SortStableFunc(paths, func(a, b slowPath) int { return cmp.Compare(b.slowTests, a.slowTests) })
-	}
-	return byRail
 }

@@ -7,7 +7,6 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
-	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -57,6 +56,13 @@ func (c *Culprit) IsPast() bool { return c.Unsteady != nil && c.Unsteady.Past }
 // LongRounds returns how many long rounds the table should have when it is judged next, or 0 if it needs no more.
 func (r *Report) LongRounds() int { return r.longRounds }
 
+// IsUnsteady reports whether a port of the node is slow at times, and so keeps it from passing.
+func (r *Report) IsUnsteady(node string) bool {
+	return slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
+		return c.Unsteady != nil && !c.IsPast() && c.isInOneNode() && c.Nodes[0] == node
+	})
+}
+
 // HasUnsteady reports whether a part is slow only at times.
 func (r *Report) HasUnsteady() bool {
 	return r.slowLater || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil })
@@ -81,25 +87,29 @@ func (t *timeline) flagUnsteady(r *Report, l Limits) {
 		}
 	}
 	done, transfers := t.done, t.longTransfers(r)
-	isRecovering, slowPaths := t.withdrawRecovered(r), t.slowPathsByRail(transfers)
+	isRecovering, paths := t.withdrawRecovered(r), t.longPathsByRail(transfers)
 	named := sliceutil.Filter(ports, func(d portDips) bool { return candidates*d.chance() <= maxChance })
 	for _, d := range named {
-		isConfirmed := candidates*d.longChance() <= maxFailChance && t.isOwnFault(d) && !d.hasCompanion(slowPaths[d.rail])
+		isConfirmed := candidates*d.longChance() <= maxFailChance && t.isOwnFault(d) && !d.hasCompanion(paths[d.rail])
 		t.flagDips(r, d, isConfirmed)
 	}
-	isSlowingDown := t.flagSlowdowns(r, l, transfers)
+	t.clearPartners(r, l)
+	t.flagSlowdowns(r, l, transfers)
+	mayRecur := t.flagRecurring(r, paths) || done == 0 && t.variesBesideFlaggedPort(r)
+	t.warnOfSlowTests(r, transfers)
 	hasPeers := slices.ContainsFunc(sets, func(p peerRounds) bool { return len(p.shares) > 0 })
 	if !hasPeers && !r.HasUnsteady() {
 		t.noteVariation(r)
 	}
-	isOpen := isRecovering || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil && c.Verdict != record.Fail })
+	isUnconfirmed := func(c Culprit) bool { return c.Unsteady != nil && c.Verdict != record.Fail }
+	isOpen := isRecovering || mayRecur || slices.ContainsFunc(r.Culprits, isUnconfirmed)
 	if lead, ok := leadOf(ports, r.Sharing != nil && done == 0); ok && len(named) == 0 {
 		isOpen = isOpen || done == 0 || len(lead.inLongRounds().dips) > 0
 		t.noteDips(r, lead)
 	}
 	if done == 0 && len(named) > 0 || isOpen && done < MaxLongRounds {
 		r.longRounds = max(MinLongRounds, min(done+longRoundsStep, MaxLongRounds))
-	} else if isSlowingDown && done < MaxLongRounds+LastingRounds {
+	} else if done < MaxLongRounds+LastingRounds && t.isSlowingDown(r, transfers) {
 		r.longRounds = done + longRoundsStep
 	}
 }
@@ -131,10 +141,10 @@ func (t *Table) isOwnFault(d portDips) bool {
 }
 
 // hasCompanion reports whether another pair of the rail is slow about as often, as it would be behind the same uplink.
-func (d portDips) hasCompanion(mostSlowFirst []slowPath) bool {
+func (d portDips) hasCompanion(mostSlowFirst []longPath) bool {
 	most := 0
-	if i := slices.IndexFunc(mostSlowFirst, func(p slowPath) bool { return !d.isEndOf(p.Sample) }); i >= 0 {
-		most = mostSlowFirst[i].slowTests
+	if i := slices.IndexFunc(mostSlowFirst, func(p longPath) bool { return !d.isEndOf(p.Sample) }); i >= 0 {
+		most = len(mostSlowFirst[i].slow)
 	}
 	return float64(most) >= minCompanionShare*float64(len(d.inLongRounds().dips))/LongPartners
 }
@@ -203,49 +213,19 @@ func (t *timeline) noteDips(r *Report, d portDips) {
 // noteVariation counts the slow repeats of a table without peers, such as that of two nodes with one port each, if no finding has.
 func (t *Table) noteVariation(r *Report) {
 	all := slices.Concat(t.Bandwidth, t.Long)
-	slow := 0
-	for _, repeats := range sliceutil.GroupBy(all, t.units) {
-		best := slices.Max(valuesOf(repeats))
-		slow += sliceutil.Count(repeats, func(s Sample) bool { return straggler.SinglePair.Slow(s.Value, best) })
-	}
-	if slow > 0 {
+	if slow := t.countSlowRepeats(all); slow > 0 {
 		r.Notes = append(r.Notes, fmt.Sprintf("in %d of %d tests, a pair was over %g %% slower than at another time; "+
 			"without a second pair, an unsteady port looks like other load", slow, len(all), 100*straggler.SinglePair.Margin()))
 	}
 }
 
-// withdrawRecovered makes a port unsteady that was flagged as always slow, but is mostly fast in the long rounds. It returns
-// whether another is fast only in the last of them.
-func (t *timeline) withdrawRecovered(r *Report) (isRecovering bool) {
-	for i := range r.Culprits {
-		c := &r.Culprits[i]
-		if t.done == 0 || !c.isInOneNode() || !c.established() || c.GBps <= FailedGBps {
-			continue
-		}
-		covers := func(s Sample) bool { return c.Covers(t.Table, s) }
-		long := t.long.of(t.nodeOf(c), covers)
-		gbps := stats.Median(valuesOf(long))
-		if !t.showsRecovery(c, gbps) {
-			recent := window{LongPartners, t.done}.of(long)
-			isRecovering = isRecovering || t.showsRecovery(c, stats.Median(valuesOf(recent)))
-			continue
-		}
-		isSlow := func(s Sample) bool { return straggler.SinglePair.Slow(s.Value, gbps) || s.Value < (c.GBps+gbps)/2 }
-		all := append(t.usual.of(t.nodeOf(c), covers), long...)
-		c.Unsteady = &Dips{Slow: sliceutil.Count(all, isSlow), Tests: len(all)}
-		c.Unsteady.Past = t.done >= MaxLongRounds && !slices.ContainsFunc(long, isSlow)
-		c.Verdict, c.Confidence, c.Steady = record.Warn, record.ConfidenceMedium, false
-		c.Why = append(c.Why, "not confirmed: it reached "+formatGBps(gbps)+" in the long rounds")
+// countSlowRepeats counts the samples that are clearly slower than another of the same transfer.
+func (t *Table) countSlowRepeats(samples []Sample) (slow int) {
+	for _, repeats := range sliceutil.GroupBy(samples, t.units) {
+		best := slices.Max(valuesOf(repeats))
+		slow += sliceutil.Count(repeats, func(s Sample) bool { return straggler.SinglePair.Slow(s.Value, best) })
 	}
-	return isRecovering
-}
-
-// showsRecovery reports whether a bandwidth of the long rounds clears c. Long tests can be faster for all pairs, so after a
-// small gain it must also keep up with them.
-func (t *timeline) showsRecovery(c *Culprit, gbps float64) bool {
-	peers, hasPeers := t.longMedianWithout(c)
-	keepsUp := !c.likeOthers && hasPeers && !straggler.PairBandwidth.Slow(gbps, peers)
-	return gbps >= c.Want && (keepsUp || straggler.SinglePair.Slow(c.GBps, gbps))
+	return slow
 }
 
 func (c *Culprit) isInOneNode() bool { return len(c.Nodes) == 1 && (c.Kind == Port || c.Kind == Node) }

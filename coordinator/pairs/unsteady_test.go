@@ -50,6 +50,10 @@ func (f *timedFabric) judge(t *testing.T, usualRounds int, l Limits) (r *Report,
 	for _, round := range Rounds(len(f.Nodes), usualRounds) {
 		f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
 	}
+	return f.judgeLongRounds(t, usualRounds, l)
+}
+
+func (f *timedFabric) judgeLongRounds(t *testing.T, usualRounds int, l Limits) (r *Report, done int) {
 	rounds := RoundsToRepeat(len(f.Nodes), usualRounds)
 	for wanted := MinLongRounds; done < wanted; wanted = r.LongRounds() {
 		for ; done < wanted; done++ {
@@ -189,13 +193,7 @@ func TestDipsOfTheUsualRoundsAskForLongRounds(t *testing.T) {
 		for _, round := range Rounds(16, 0) {
 			f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
 		}
-		for _, s := range slices.Clone(f.Bandwidth) { // the slow tests are fast when repeated
-			if s.Value < 48 {
-				f.tests++
-				s.Value, s.Alone, s.Test = 48, true, f.tests
-				f.Bandwidth = append(f.Bandwidth, s)
-			}
-		}
+		f.repeatSlowTests(1)
 		r, err := Judge(&f.Table, Limits{GBps: 40, BothGBps: 40})
 		if err != nil {
 			t.Fatal(err)
