@@ -35,19 +35,45 @@ func TestSharedPartThatRecoversWasFaster(t *testing.T) {
 	}
 }
 
+func TestRecoveredPortPassesOnlyAfterAllLongRounds(t *testing.T) {
+	for long, isPast := range map[int]bool{MaxLongRounds - 1: false, MaxLongRounds: true} {
+		sends := func(s Sample) bool { return s.A == 1 && s.Direction == OneWay }
+		f := newTimedFabric(6, 1, slowWhen(0.5, sends, before(1.55)))
+		for _, round := range Rounds(6, 0) {
+			f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
+		}
+		for i := range long {
+			f.Long = append(f.Long, f.round(RoundsToRepeat(6, 0)[i%LongPartners], 1)...)
+		}
+		r := &Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"n1"}, Side: Sending, Verdict: record.Fail, GBps: 24, Want: 45}}}
+		f.timeline().withdrawRecovered(r)
+		if c := r.Culprits[0]; c.Unsteady == nil || *c.Unsteady != (Dips{5, 5 + long, isPast}) || r.IsUnsteady("n1") == isPast {
+			t.Errorf("%d long rounds: %+v", long, c.Unsteady)
+		}
+	}
+}
+
 func TestConfirmedPortClearsOnlyHealthyPartners(t *testing.T) {
-	for share, good := range map[float64][]string{1: {"n0", "n2", "n3", "n4"}, 0.5: nil} {
-		f := newTimedFabric(5, 1, slowest(slowWhen(0.5, onNode1, always), slowWhen(share, port{2, 0}.isEndOf, always)))
+	for _, c := range []struct {
+		name        string
+		share, gbps float64 // of n2, and of the doubt
+		good        []string
+	}{
+		{"n2 is healthy", 1, 24, []string{"n0", "n2", "n4"}},
+		{"n2 is slow", 0.5, 24, []string{"n4"}},
+		{"a transfer has failed", 1, FailedGBps, []string{"n4"}},
+	} {
+		f := newTimedFabric(5, 1, slowest(slowWhen(0.5, onNode1, always), slowWhen(c.share, port{2, 0}.isEndOf, always)))
 		for _, round := range Rounds(5, 0) {
 			f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
 		}
-		r := &Report{Culprits: []Culprit{
+		r := &Report{Good: []string{"n4"}, Culprits: []Culprit{ // n3 has not passed for another reason
 			{Kind: Port, Nodes: []string{"n1"}, Verdict: record.Fail, GBps: 24, Unsteady: &Dips{Slow: 30, Tests: 100}},
-			{Kind: Undecided, Nodes: f.Nodes, Verdict: record.Warn, GBps: 24},
+			{Kind: Undecided, Nodes: f.Nodes[:3], Verdict: record.Warn, GBps: c.gbps},
 		}}
 		f.timeline().clearPartners(r, Limits{GBps: 40, BothGBps: 40})
-		if !slices.Equal(r.Good, good) || (len(r.Culprits) == 1) != (good != nil) {
-			t.Errorf("n2 has %g of its rate: %v pass beside %+v", share, r.Good, r.Findings())
+		if !slices.Equal(r.Good, c.good) || (len(r.Culprits) == 1) != (len(c.good) > 1) {
+			t.Errorf("%s: %v pass beside %+v", c.name, r.Good, r.Findings())
 		}
 	}
 }

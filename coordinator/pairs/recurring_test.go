@@ -109,3 +109,39 @@ func TestLastPairBesideAFailedPortWarns(t *testing.T) {
 		t.Errorf("%+v", r.Findings())
 	}
 }
+
+func TestChanceOfRecurringSlowRounds(t *testing.T) {
+	table := &Table{Nodes: []string{"n0", "n1", "n2", "n3"}, Rails: 1}
+	pathsWith := func(slowRounds int) [][]longPath {
+		var paths []longPath
+		for _, p := range slices.Concat(Rounds(4, 0)...) {
+			path := longPath{Sample: Sample{A: p[0], B: p[1]}, tests: 48, rounds: 16, gbps: 48}
+			if onNode1(path.Sample) {
+				path.slowRounds, path.slow = slowRounds, slices.Repeat([]Sample{{Value: 24}}, slowRounds)
+			}
+			paths = append(paths, path)
+		}
+		slices.SortStableFunc(paths, func(a, b longPath) int { return b.slowRounds - a.slowRounds })
+		return [][]longPath{paths}
+	}
+	suspect := Culprit{Kind: Port, Nodes: []string{"n1"}, Verdict: record.Warn, GBps: 24, Unsteady: &Dips{Slow: 1}}
+	past, inconclusive := suspect, suspect
+	past.Unsteady, inconclusive.Verdict = &Dips{Slow: 1, Past: true}, record.Unknown
+	// The other pairs give a rate of 1.6 in 64. At that, 4 ports have 6 of 48 slow rounds with a chance of 0.5 %.
+	for _, c := range []struct {
+		name       string
+		slowRounds int // of each of its pairs
+		earlier    []Culprit
+		want       string
+	}{
+		{"steady", 1, nil, "[]"},
+		{"too often", 2, nil, "[6]"},
+		{"already a suspect", 2, []Culprit{suspect}, "[1]"},
+		{"a suspect in the past", 2, []Culprit{past}, "[6]"},
+		{"inconclusive before", 2, []Culprit{inconclusive}, "[6]"},
+	} {
+		r := &Report{Culprits: c.earlier}
+		table.flagRecurring(r, pathsWith(c.slowRounds))
+		expectByRule(t, c.name, c.want, sliceutil.Map(r.Culprits, func(c Culprit) int { return c.Unsteady.Slow }))
+	}
+}
