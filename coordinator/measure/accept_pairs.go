@@ -156,11 +156,6 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	if a.pairPath(members) == onNCCL || a.newNodeOrder(hostNames(members)).hasSeveralDomains() {
 		return nil
 	}
-	// A slow spell would look like a constant fault of the port, or of its few partners.
-	members = sliceutil.Filter(members, func(m cluster.Member) bool { return a.input.Pairs == nil || !a.input.Pairs.IsUnsteady(m.Host) })
-	if len(members) < 2 {
-		return nil
-	}
 	// With queue pairs, a node passes only if RDMA writes have cleared its ports. Without them, the pair stage used TCP.
 	overRDMA := !slices.ContainsFunc(members, func(m cluster.Member) bool { return !a.abilities[m.ID].QueuePairs })
 	wereTooFew := a.input.Pairs != nil && len(a.input.Pairs.Levels) > 0 && a.input.Pairs.Levels[0].TooFewNodes()

@@ -2,12 +2,15 @@ package measure
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/pairs"
+	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
 )
 
 // steadiness is what an acceptance knows about ports that may be slow only at times. The pair stage of a few nodes is over in
@@ -25,6 +28,16 @@ func hasRecovered(before, after []accept.Block) bool {
 			return a.Limit == b.Limit && slices.Equal(a.Hosts, b.Hosts) && straggler.SinglePair.Slow(b.GBps, a.GBps)
 		})
 	})
+}
+
+// withoutUnsteady leaves out the nodes with an unsteady port that was not confirmed. They cannot pass, and a slow spell would look
+// like a constant fault of a healthy partner.
+func (a *acceptRun) withoutUnsteady(members []cluster.Member) []cluster.Member {
+	steady := sliceutil.Filter(members, func(m cluster.Member) bool { return a.input.Pairs == nil || !a.input.Pairs.IsUnsteady(m.Host) })
+	if n := len(members) - len(steady); n > 0 {
+		fmt.Fprintf(a.Errs, "collectives: excluding %s with an unsteady port\n", textfmt.Count(n, "node"))
+	}
+	return steady
 }
 
 // searchUnsteadyPorts measures long rounds of pairs if a fast repeat has excused a slow test. What they find counts like a

@@ -493,7 +493,7 @@ func TestLaterLossOfAllPairsLeavesAPortFailed(t *testing.T) {
 	})
 }
 
-func TestUnsteadyPortIsNoPartnerOnNCCL(t *testing.T) {
+func TestUnsteadyPortIsLeftOutOfTheCollectives(t *testing.T) {
 	simulate(t, "three nodes", func(t *testing.T) {
 		f := newChangingFabric(t, 3, 1)
 		f.halvePort(func() bool { return int(f.seconds())%13 < 4 })
@@ -502,10 +502,13 @@ func TestUnsteadyPortIsNoPartnerOnNCCL(t *testing.T) {
 		if statuses := statusLetters(got.Report); statuses[f.faulty.Node] != 'u' || strings.Contains(statuses, "f") {
 			t.Errorf("statuses %s with faulty port %v", statuses, f.faulty)
 		}
-		for _, r := range readResults(t, filepath.Join(got.Dir, "pairs-nccl.jsonl.zst")) {
-			if len(r.Hosts) != 2 || slices.Contains(r.Hosts, simcluster.Host(f.faulty.Node)) {
-				t.Fatalf("NCCL's pairs ran on %v", r.Hosts)
-			}
+		blocks := sliceutil.Filter(readResults(t, filepath.Join(got.Dir, resultsName)), func(r record.Result) bool {
+			return r.Scope == record.GlobalScope
+		})
+		later := slices.Concat(blocks, readResults(t, filepath.Join(got.Dir, "pairs-nccl.jsonl.zst")))
+		isOfTheOthers := func(r record.Result) bool { return len(r.Hosts) == 2 && !slices.Contains(r.Hosts, simcluster.Host(f.faulty.Node)) }
+		if len(blocks) == 0 || !sliceutil.All(later, isOfTheOthers) {
+			t.Errorf("%d of %d later tests had only the other nodes", sliceutil.Count(later, isOfTheOthers), len(later))
 		}
 	})
 }
