@@ -506,7 +506,9 @@ func TestUnsteadyPortIsLeftOutOfTheCollectives(t *testing.T) {
 			return r.Scope == record.GlobalScope
 		})
 		later := slices.Concat(blocks, readResults(t, filepath.Join(got.Dir, "pairs-nccl.jsonl.zst")))
-		isOfTheOthers := func(r record.Result) bool { return len(r.Hosts) == 2 && !slices.Contains(r.Hosts, simcluster.Host(f.faulty.Node)) }
+		isOfTheOthers := func(r record.Result) bool {
+			return len(r.Hosts) == 2 && !slices.Contains(r.Hosts, simcluster.Host(f.faulty.Node))
+		}
 		if len(blocks) == 0 || !sliceutil.All(later, isOfTheOthers) {
 			t.Errorf("%d of %d later tests had only the other nodes", sliceutil.Count(later, isOfTheOthers), len(later))
 		}
