@@ -212,3 +212,12 @@ func TestOnlyLongRoundsConfirmDips(t *testing.T) {
 		t.Errorf("%s: %+v", r.Verdict(), r.Findings())
 	}
 }
+
+// Dips of the usual rounds do not make one burst in the long rounds last longer.
+func TestTwoShortBurstsDoNotFailAPort(t *testing.T) {
+	inBursts := func(now float64) bool { return now < 2 || now > 20 && now < 70 }
+	r, _ := judgeOverTime(t, 16, 1, slowWhen(0.5, port{1, 0}.isEndOf, inBursts))
+	if r.Verdict() != record.Warn || !r.IsUnsteady("n1") {
+		t.Errorf("%s: %+v", r.Verdict(), r.Findings())
+	}
+}
