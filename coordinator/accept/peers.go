@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -81,16 +80,8 @@ const slowNodeRemedy = "compare this node's NVLinks, PCIe links, clocks and memo
 func (in *Input) peerFindings() (out []record.Finding) {
 	warned := map[string]bool{} // blocks, by their hosts
 	onNCCL, builds := in.index().onNCCL, in.testedBuilds()
-	for i := range in.Results {
-		r := &in.Results[i]
-		if !isWithinEachNode(r) && r.Scope != record.BlockScope {
-			continue
-		}
-		op, err := collectives.ParseOp(r.Op)
-		if err != nil || r.Error != "" {
-			continue
-		}
-		vs := profile.GroupBusbw(r, op)
+	for _, test := range groupTests(in.Results) {
+		r, vs := test.result, test.gbps
 		if r.Scope == record.BlockScope {
 			out = append(out, slowBlocks(r, newPeerGroup(vs), warned)...)
 			continue
@@ -104,6 +95,9 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			peers := peersOf[g]
 			f := record.Finding{ID: findingid.NodeSpeed, Verdict: record.Pass, Node: r.Hosts[g], Subject: subject}
 			f.Got, f.Want = peers.compare(v, "nodes")
+			if test.runs > 1 {
+				f.Got += fmt.Sprintf(", the fastest of %d tests", test.runs)
+			}
 			f.Measured = peers.measured(subject, v)
 			profile.SetCollective(&f.Measured, r, 1)
 			switch {

@@ -72,3 +72,29 @@ func TestFewNodesAreComparedOnlyInSteadyTests(t *testing.T) {
 		expectThat(t, name, "pass 0", slowest.Verdict, slowest.Measured.Limit)
 	}
 }
+
+func TestRepeatsWithinNodesCountWithTheirFastestRate(t *testing.T) {
+	run := func(memory string, gbps ...float64) record.Result {
+		r := blockResult(strings.Split("abcde", ""), 8, 1<<30, gbps...)
+		r.Scope, r.Memory = record.IntraScope, memory
+		return r
+	}
+	first, second := run(record.MemoryHost, 50, 60, 100, 100, 100), run(record.MemoryHost, 100, 70, 80, 100, 90)
+	found := (&Input{Results: []record.Result{first, second}}).peerFindings()
+	expectValues(t, "[a:pass:100/95 b:fail:70/95 c:pass:100/95 d:pass:100/95 e:pass:100/95]", valuesOf(found))
+	expectThat(t, "GB/s, Gb/s and runs", "[70 560 2]", numbersOfText(found[1].Got))
+
+	for name, change := range map[string]func(*record.Result){
+		"operation": func(r *record.Result) { r.Op = "all_gather" },
+		"size":      func(r *record.Result) { r.Bytes /= 2 },
+		"engine":    func(r *record.Result) { r.Engine = record.NativeEngine },
+		"nodes":     func(r *record.Result) { r.Hosts = strings.Split("bacde", "") },
+	} {
+		other := second
+		change(&other)
+		found := (&Input{Results: []record.Result{first, other}}).peerFindings()
+		expectThat(t, "another "+name+" is no repeat", "10 a:fail:50/95", len(found), foundAs(findingid.NodeSpeed, found[0]))
+	}
+	found = (&Input{Results: []record.Result{run("cuda", 50, 100, 100, 100, 100), run("cuda", 100, 100, 100, 100, 100)}}).peerFindings()
+	expectThat(t, "a fast result in GPU memory excuses nothing", "a:fail:50/90", foundAs(findingid.NodeSpeed, found[0]))
+}

@@ -29,7 +29,9 @@ const (
 	maxAlltoallRanks = 1024
 	// maxExtraLayouts bounds each step of the search for a bad node, because every layout creates communicators.
 	maxExtraLayouts = 4
-	// The pause before a collective over all nodes is repeated: in multiples of --time, and at most (our choice).
+	// maxIntraRepeats bounds the repeats of a collective within the nodes (our choice).
+	maxIntraRepeats = 3
+	// The pause before a collective over all nodes, or within each, is repeated: in multiples of --time, and at most (our choice).
 	pauseFactor = 100
 	maxPause    = 5 * time.Second
 )
@@ -140,14 +142,40 @@ func (b *blockRun) plan(tests []profile.Collective) (plans []*blockPlan) {
 	return plans
 }
 
-// measureAll measures tests that need no search for a bad node.
-func (b *blockRun) measureAll(ctx context.Context, tests []profile.Collective) error {
+// measureInNodes measures tests within each node.
+func (b *blockRun) measureInNodes(ctx context.Context, tests []profile.Collective) error {
 	for _, p := range b.plan(tests) {
 		if err := b.measure(ctx, p.layouts, p.cases); err != nil {
 			return err
 		}
+		if err := b.confirmInNodes(ctx, p); err != nil && !errors.Is(err, errBudgetUsed) { // a slow result then stands
+			return err
+		}
 	}
 	return nil
+}
+
+// confirmInNodes repeats the cases that depend on the CPUs while other load may have slowed a node. Its fastest result counts.
+func (b *blockRun) confirmInNodes(ctx context.Context, p *blockPlan) error {
+	cases := sliceutil.Filter(p.cases, func(c blockCase) bool { return accept.DependsOnCPUs(b.bench.InGPUMemory(), c.bytes) })
+	for range maxIntraRepeats {
+		if len(cases) == 0 || !accept.MayBeDisturbed(b.launchInput()) {
+			break
+		}
+		b.waitOutBurst(ctx)
+		if err := b.measureMore(ctx, p.layouts, cases); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// waitOutBurst gives a burst of other load time to end.
+func (b *blockRun) waitOutBurst(ctx context.Context) {
+	select {
+	case <-time.After(min(pauseFactor*b.opts.Time, maxPause)):
+	case <-ctx.Done(): // the next command reports it
+	}
 }
 
 // measureUntilCulprit measures tests on ever larger blocks, and adds those with limits to done. It stops at a block
@@ -234,12 +262,14 @@ func missesLimit(j accept.Block) bool { return j.Failed }
 // isSlowBlock selects a block that misses a limit, unless all blocks miss it alike.
 func isSlowBlock(j accept.Block) bool { return j.Failed && !j.Alike }
 
-// judgeBlocks judges what this launch has measured.
-func (b *blockRun) judgeBlocks() []accept.Block {
+// launchInput returns the input with only the results of this launch.
+func (b *blockRun) launchInput() accept.Input {
 	in := b.input
 	in.Results = b.results
-	return accept.JudgeBlocks(in)
+	return in
 }
+
+func (b *blockRun) judgeBlocks() []accept.Block { return accept.JudgeBlocks(b.launchInput()) }
 
 // misses returns the blocks that isMiss selects, and the limit that each misses.
 func (b *blockRun) misses(blocks []block, isMiss func(accept.Block) bool) (failed []block, missed []accept.Block) {
@@ -278,16 +308,12 @@ func (b *blockRun) confirm(ctx context.Context, layouts []layout, cases []blockC
 	return nil
 }
 
-// confirmOnAll repeats the collectives over all nodes if one misses its limit. It first waits for a burst of other load to end.
-// If the budget runs out, the miss stands.
+// confirmOnAll repeats the collectives over all nodes if one misses its limit. If the budget runs out, the miss stands.
 func (b *blockRun) confirmOnAll(ctx context.Context, p *blockPlan) error {
 	if failed, _ := b.misses(slices.Concat(p.layouts...), missesLimit); len(failed) == 0 {
 		return nil
 	}
-	select {
-	case <-time.After(min(pauseFactor*b.opts.Time, maxPause)):
-	case <-ctx.Done(): // the next command reports it
-	}
+	b.waitOutBurst(ctx)
 	if err := b.confirm(ctx, p.layouts, p.cases); !errors.Is(err, errBudgetUsed) {
 		return err
 	}

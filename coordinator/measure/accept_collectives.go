@@ -42,7 +42,9 @@ func (a *acceptRun) measureIntra(ctx context.Context, members []cluster.Member, 
 		if len(tests) == 0 {
 			continue
 		}
-		left, err := a.launchBlocks(ctx, alike, path, 1, func(ctx context.Context, b *blockRun) error { return b.measureAll(ctx, tests) })
+		left, err := a.launchBlocks(ctx, alike, path, 1, func(ctx context.Context, b *blockRun) error {
+			return b.measureInNodes(ctx, tests)
+		})
 		switch {
 		case err == nil:
 			a.creditPath(intraName, path, left)

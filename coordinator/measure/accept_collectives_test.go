@@ -251,3 +251,51 @@ func TestMinutesToAVerdictOnGPUs(t *testing.T) {
 		})
 	}
 }
+
+// Other load on the CPUs explains a slow collective within a node in host memory, but not a large one in GPU memory.
+func TestCollectiveWithinNodeIsRepeatedOnlyIfItDependsOnCPUs(t *testing.T) {
+	const (
+		hostLimit = "limits:\n  - {test: all_reduce, scope: intra, memory: host, at_least: 20, unit: GB/s, source: a test}\n"
+		always    = 100
+	)
+	for name, c := range map[string]struct {
+		nodes           int
+		memory, limits  string
+		slowRuns, runs  int // of all_reduce within node 1, on busbw's engine
+		expectedFailing string
+	}{
+		"healthy":               {5, "host", "", 0, 1, ""},
+		"slow once":             {5, "host", "", 1, 2, ""},
+		"slow three times":      {5, "host", "", 3, 4, ""},
+		"always slow":           {5, "host", "", always, 4, "gpu001"},
+		"meets the limit":       {2, "host", hostLimit, 0, 1, ""},
+		"below the limit once":  {2, "host", hostLimit, 1, 2, ""},
+		"stays below the limit": {2, "host", hostLimit, always, 4, "gpu001"},
+		"slow once on GPUs":     {5, "auto", "", 1, 1, "gpu001"},
+	} {
+		simulate(t, name, func(t *testing.T) {
+			sim, o := gpuAcceptance(t, c.nodes, 2, c.limits)
+			o.Memory, o.MinGBps, o.MinBothGBps = c.memory, 40, 40
+			runs := 0
+			sim.EditReply = func(command simcluster.Command, node int, reply any) any {
+				if node != 1 || command.Case.Scope != record.IntraScope || command.Case.NCCL != nil {
+					return reply
+				}
+				if command.Kind == launch.KindCase {
+					runs++
+				}
+				if batch, ok := reply.(launch.BatchReply); ok && runs <= c.slowRuns {
+					batch.RankP50[0] *= 2
+				}
+				return reply
+			}
+			got := mustAccept(t, sim, o)
+			if failing := strings.Join(withStatusFailed(got), " "); failing != c.expectedFailing || runs != c.runs {
+				t.Errorf("%q failed after %d runs, expected %q after %d:\n%s", failing, runs, c.expectedFailing, c.runs, screenOf(t, got.Report))
+			}
+			if c.expectedFailing == "" && len(got.Passing()) != c.nodes {
+				t.Errorf("only %v passed", got.Passing())
+			}
+		})
+	}
+}
