@@ -29,8 +29,8 @@ const (
 	maxAlltoallRanks = 1024
 	// maxExtraLayouts bounds each step of the search for a bad node, because every layout creates communicators.
 	maxExtraLayouts = 4
-	// maxIntraRepeats bounds the repeats of a collective within the nodes (our choice).
-	maxIntraRepeats = 3
+	// maxIntraRepeats bounds the repeats of a collective within the nodes.
+	maxIntraRepeats = maxDeviceRetries
 	// The pause before a collective over all nodes, or within each, is repeated: in multiples of --time, and at most (our choice).
 	pauseFactor = 100
 	maxPause    = 5 * time.Second
@@ -158,11 +158,13 @@ func (b *blockRun) measureInNodes(ctx context.Context, tests []profile.Collectiv
 // confirmInNodes repeats the cases that depend on the CPUs while other load may have slowed a node. Its fastest result counts.
 func (b *blockRun) confirmInNodes(ctx context.Context, p *blockPlan) error {
 	cases := sliceutil.Filter(p.cases, func(c blockCase) bool { return accept.DependsOnCPUs(b.bench.InGPUMemory(), c.bytes) })
-	for range maxIntraRepeats {
+	for repeat := range maxIntraRepeats {
 		if len(cases) == 0 || !accept.MayBeDisturbed(b.launchInput()) {
 			break
 		}
-		b.waitOutBurst(ctx)
+		if repeat == 0 {
+			b.waitOutBurst(ctx)
+		}
 		if err := b.measureMore(ctx, p.layouts, cases); err != nil {
 			return err
 		}

@@ -266,11 +266,11 @@ func TestCollectiveWithinNodeIsRepeatedOnlyIfItDependsOnCPUs(t *testing.T) {
 	}{
 		"healthy":               {5, "host", "", 0, 1, ""},
 		"slow once":             {5, "host", "", 1, 2, ""},
-		"slow three times":      {5, "host", "", 3, 4, ""},
-		"always slow":           {5, "host", "", always, 4, "gpu001"},
+		"slow six times":        {5, "host", "", 6, 7, ""},
+		"always slow":           {5, "host", "", always, 7, "gpu001"},
 		"meets the limit":       {2, "host", hostLimit, 0, 1, ""},
 		"below the limit once":  {2, "host", hostLimit, 1, 2, ""},
-		"stays below the limit": {2, "host", hostLimit, always, 4, "gpu001"},
+		"stays below the limit": {2, "host", hostLimit, always, 7, "gpu001"},
 		"slow once on GPUs":     {5, "auto", "", 1, 1, "gpu001"},
 	} {
 		simulate(t, name, func(t *testing.T) {
