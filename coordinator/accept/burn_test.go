@@ -182,3 +182,11 @@ func TestFirstWrongResultUnderLoadIsKept(t *testing.T) {
 	expectThat(t, "one thread fails the GPU", "a:fail GPU 3", foundAs(findingid.GPUCorruption, f), f.Device)
 	expectThat(t, "wrong threads, and checks", "1 4", log.gpus[0].wrong.Wrong, log.gpus[0].readings)
 }
+
+func TestMedianOfSlowestReadings(t *testing.T) {
+	var h rateHistory
+	for _, gflops := range []float64{700, 100, 400, 900, 200, 600, 300, 800, 500} {
+		h.add(timedRate{gflops: gflops})
+	}
+	expectThat(t, "of all, of six and of one", "500 400 100", h.median(), h.medianOfSlowest(6), h.medianOfSlowest(1))
+}

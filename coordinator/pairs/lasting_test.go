@@ -305,6 +305,13 @@ func TestShareOfSlowTestsThatWarns(t *testing.T) {
 	if f == nil || f.Subject != "pairs of rail 0, 2" || !strings.HasSuffix(f.Got, "in 62 of 600 tests") {
 		t.Errorf("over a tenth: %+v", f)
 	}
+	table.Nodes = append(table.Nodes, "n2", "n3")
+	ofFailedPort := onRail(0, 0)
+	ofFailedPort.first.A, ofFailedPort.first.B = 2, 3
+	r := &Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"n2"}, Verdict: record.Fail}}}
+	if f = table.oftenSlow(r, []longTransfer{onRail(0, 21), ofFailedPort}); f == nil || !strings.HasSuffix(f.Got, "in 21 of 200 tests") {
+		t.Errorf("the steady tests of a failed port dilute the others: %+v", f)
+	}
 }
 
 func TestLongRoundsGoOnUntilALossIsDecided(t *testing.T) {
