@@ -259,7 +259,7 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f r
 	case peers.isTooSmall():
 		f.Want = fmt.Sprintf("no limit is known, and too few such devices to compare (%d)", len(peers.gbps))
 	case peers.isNoisy():
-		f.Verdict, f.Want = record.Unknown, noiseText(peers.gbps, peers.margin/peers.median)
+		f.Verdict, f.Want = record.Unknown, peers.noiseText()
 	default:
 		f.Got, f.Want = peers.compare(v, "such devices")
 	}

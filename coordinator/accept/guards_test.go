@@ -69,7 +69,7 @@ func TestThresholdsOfPredicates(t *testing.T) {
 		"slower than peers":  {peers(5).isSlow, 94.9, 95.1},
 		"enough peers":       {func(x float64) bool { return peers(int(x)).isSlow(50) }, 5, 4},
 		"slow in noise":      {spread(2).isSlow, 89.5, 89.7}, // 3.5 × 1.4826 × 2 below
-		"peers agree":        {func(x float64) bool { return spread(x).isSlow(1) }, 4.8, 4.9},
+		"peers agree":        {func(x float64) bool { return spread(x).includes(100) }, 4.8, 4.9},
 		"compute rate":       {func(x float64) bool { return burnFails(30, x) }, 89.9, 90.1},
 		"sustained":          {func(x float64) bool { return burnFails(int(x), 50) }, 5, 4},
 		"not above a slot":   {func(x float64) bool { return matchesSlot(x, 200) }, 213.9, 214.1},

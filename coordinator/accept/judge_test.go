@@ -172,11 +172,14 @@ func TestSkippedStagesAreMerged(t *testing.T) {
 }
 
 func TestNoiseTextShowsTheRange(t *testing.T) {
-	if got := noiseText([]float64{5.82, 5.12}, 0.332); !strings.Contains(got, "these 2 measurements range from 5.12 to 5.82 GB/s") || !strings.Contains(got, "33 % below") {
+	got := peerGroup{gbps: []float64{5.82, 5.12, 5.5, 5.2, 5.7}, median: 5.5, margin: 1.82}.noiseText()
+	if !strings.Contains(got, "these 5 measurements range from 5.12 to 5.82 GB/s") || !strings.Contains(got, "33 % below") {
 		t.Error(got)
 	}
-	if got := noiseText([]float64{1, 9}, 1.17); strings.Contains(got, "%") || !strings.Contains(got, "no value would be flagged") {
-		t.Error(got) // no bandwidth is 117 % below another
+	for _, gbps := range [][]float64{{1, 2, 5, 8, 9}, {4.5, 5.5}} { // too noisy, and too few
+		if got := newPeerGroup(gbps).noiseText(); strings.Contains(got, "%") || !strings.Contains(got, "no value would be flagged") {
+			t.Error(got) // no bandwidth is 117 % below another
+		}
 	}
 }
 

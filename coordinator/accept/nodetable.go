@@ -245,7 +245,7 @@ func (in *Input) portVerdict(node string, m record.Measured) record.Verdict {
 // measured returns bandwidth v beside the limit that the peers set, if they set one.
 func (g peerGroup) measured(test string, v float64) record.Measured {
 	m := record.Measured{Test: test, Unit: "GB/s", Value: v}
-	if g.setsLimit() {
+	if g.setsLimit() || g.isSlow(v) {
 		m.Limit, m.Relative = g.limit(), true
 	}
 	return m

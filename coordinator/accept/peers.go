@@ -61,7 +61,8 @@ func (g peerGroup) isTooSmall() bool { return len(g.gbps) < straggler.MinPeers &
 // setsLimit reports whether there are enough peers, and they agree with each other.
 func (g peerGroup) setsLimit() bool { return !g.isTooSmall() && !g.isNoisy() }
 
-func (g peerGroup) isSlow(v float64) bool { return g.setsLimit() && v < g.limit() }
+// isSlow reports whether v is below the limit. Noise has already widened the margin, so it excuses nothing beyond that.
+func (g peerGroup) isSlow(v float64) bool { return !g.isTooSmall() && v < g.limit() }
 
 // includes reports whether the peers set a limit, and v meets it.
 func (g peerGroup) includes(v float64) bool { return g.setsLimit() && v >= g.limit() }
@@ -101,12 +102,12 @@ func (in *Input) peerFindings() (out []record.Finding) {
 			f.Measured = peers.measured(subject, v)
 			profile.SetCollective(&f.Measured, r, 1)
 			switch {
-			case peers.isNoisy():
-				f.Verdict, f.Want = record.Unknown, noiseText(peers.gbps, peers.margin/peers.median)
-			case peers.isTooSmall():
-				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(peers.gbps))
 			case peers.isSlow(v):
 				f.Verdict, f.Remedy = record.Fail, onNCCL[f.Node].remedy()
+			case peers.isNoisy():
+				f.Verdict, f.Want = record.Unknown, peers.noiseText()
+			case peers.isTooSmall():
+				f.Want = fmt.Sprintf("no limit in the profile, and too few nodes to compare (%d)", len(peers.gbps))
 			}
 			out = append(out, f)
 		}
@@ -119,14 +120,13 @@ func isWithinEachNode(r *record.Result) bool {
 	return r.Scope == record.IntraScope && r.Groups == len(r.Hosts)
 }
 
-// noiseText returns the expectation of a finding whose measurements are too noisy to compare. beyond is the share
-// below the median at which one would be flagged.
-func noiseText(vs []float64, beyond float64) string {
-	detectable := fmt.Sprintf("only a value %.0f %% below their median would be flagged", 100*beyond)
-	if beyond >= 1 {
+// noiseText returns the expectation of a finding whose peers are too noisy to pass it.
+func (g peerGroup) noiseText() string {
+	detectable := fmt.Sprintf("only a value %.0f %% below their median would be flagged", 100*g.margin/g.median)
+	if g.limit() <= 0 || g.isTooSmall() {
 		detectable = "no value would be flagged"
 	}
-	return fmt.Sprintf("less noise: these %d measurements range from %s GB/s, so %s", len(vs), textfmt.Spread(vs), detectable)
+	return fmt.Sprintf("less noise: these %d measurements range from %s GB/s, so %s", len(g.gbps), textfmt.Spread(g.gbps), detectable)
 }
 
 // slowBlocks warns about blocks of nodes that are slower than other blocks of the same size. Their nodes passed alone

@@ -21,7 +21,8 @@ func TestNodeAgainstItsPeers(t *testing.T) {
 		{"above 95 %", "a:pass:95.1/95", []float64{95.1, 100, 100, 100, 100}},
 		{"noise widens the margin", "a:pass:90/89.62", []float64{90, 98, 100, 101, 102}},
 		{"a margin of 24.9 %", "a:fail:50/75.09", []float64{50, 95.2, 100, 101, 104.8}},
-		{"a margin of 25.4 %", "a:unknown:50/0", []float64{50, 95.1, 100, 101, 104.9}},
+		{"within a margin of 25.4 %", "a:unknown:75/0", []float64{75, 95.1, 100, 101, 104.9}},
+		{"beyond it", "a:fail:74/74.57", []float64{74, 95.1, 100, 101, 104.9}},
 	} {
 		r := blockResult(strings.Split("abcde", "")[:len(c.gbps)], 8, 4<<20, c.gbps...)
 		r.Scope = record.IntraScope
@@ -39,7 +40,7 @@ func TestNodeAgainstItsPeers(t *testing.T) {
 	got, want := peers.compare(70, "nodes")
 	expectThat(t, "GB/s and Gb/s; limit, peers and median", "[70 560] [75 5 100]", numbersOfText(got), numbersOfText(want))
 	peers.margin = 25.1
-	expectThat(t, "noisy peers flag nothing", "false", peers.isSlow(1))
+	expectThat(t, "noisy peers flag only what is beyond their margin", "true false", peers.isSlow(74), peers.isSlow(75))
 	expectThat(t, "no peers", "0", newPeerGroup(nil).limit())
 }
 
