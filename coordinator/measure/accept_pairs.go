@@ -66,7 +66,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 		a.printNotes(p.report.Levels[0].Notes())
 	}
 	a.credit(pairsName, left)
-	a.steadiness = steadiness{path: path, isOpen: p.report != nil && len(p.table.Long) == 0 && p.report.Sharing == nil}
+	a.steadiness = steadiness{path: path, isOpen: p.report != nil && len(p.table.Long) == 0}
 	if n := len(p.pairResults); n > 0 {
 		last := &p.pairResults[n-1]
 		a.whyOverTCP, _ = conclusion.TCPFallback(last)

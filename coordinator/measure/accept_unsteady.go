@@ -17,7 +17,7 @@ import (
 // seconds, so such a port often shows first in a later test.
 type steadiness struct {
 	path    dataPath // of the pair stage
-	isOpen  bool     // that stage had no long rounds, and found no shared link that explains slow tests
+	isOpen  bool     // that stage had no long rounds
 	inDoubt bool     // a later test was slow, and fast when it was repeated
 }
 

@@ -99,6 +99,11 @@ func (f *changingFabric) besideSlowPort() { f.withSecondPort(func() bool { retur
 
 func (f *changingFabric) besideUnsteadyPort() { f.withSecondPort(f.spells()) }
 
+func (f *changingFabric) behindSharedUplink() {
+	f.oversubscription()
+	f.unsteadyPort()
+}
+
 func (f *changingFabric) retest() {
 	f.unsteadyPort()
 	f.opts.Only, f.opts.LongRounds = []string{simcluster.Host(f.faulty.Node)}, pairs.MaxLongRounds
@@ -149,6 +154,19 @@ func (f *changingFabric) oversubscription() {
 			return 1
 		}
 		return min(1, uplink/float64(sharing))
+	}
+}
+
+// crowdedBlocks adds to the oversubscription that blocks on NCCL halve each other's rate if all nodes take part.
+func (f *changingFabric) crowdedBlocks() {
+	f.oversubscription()
+	f.opts.MaxOversubscription = float64(2 * f.rng.IntN(2)) // stated in half of the trials
+	alone := f.GPUs.Busbw
+	f.GPUs.Busbw = func(ring []int, groups int) float64 {
+		if len(ring) > 1 && groups > 1 && groups*len(ring) == f.Nodes {
+			return alone(ring, groups) / 2
+		}
+		return alone(ring, groups)
 	}
 }
 
@@ -204,10 +222,12 @@ func TestUnsteadyRates(t *testing.T) {
 		{"port", (*changingFabric).unsteadyPort, true, []int{2, 3, 4, 16}},
 		{"slow-neighbor", (*changingFabric).besideSlowPort, true, []int{4, 16}},
 		{"unsteady-neighbor", (*changingFabric).besideUnsteadyPort, true, []int{4, 16}},
+		{"shared-uplink", (*changingFabric).behindSharedUplink, true, []int{4, 16}},
 		{"retest", (*changingFabric).retest, true, []int{16}},
 		{"burst", (*changingFabric).burst, false, []int{4, 16}},
 		{"collisions", (*changingFabric).collisions, false, []int{4, 16}},
 		{"oversubscription", (*changingFabric).oversubscription, false, []int{4, 16}},
+		{"crowded-blocks", (*changingFabric).crowdedBlocks, false, []int{4, 16}},
 	} {
 		for _, nodes := range row.nodes {
 			t.Run(fmt.Sprint(row.name, "/", nodes), func(t *testing.T) {
@@ -233,6 +253,27 @@ func TestUnsteadyRates(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A shared uplink explains why blocks are faster alone, but must not excuse a port.
+func TestSharedUplinkHidesNoUnsteadyPort(t *testing.T) {
+	simulate(t, "unsteady port", func(t *testing.T) {
+		f := newChangingFabric(t, 4, 1)
+		f.oversubscription()
+		f.halvePort(func() bool { return int(f.seconds())%13 < 4 && f.GPUs.Communicators > 1 })
+		var n unsteadyCounts
+		got := f.accept(t)
+		if n.add(f, got); n.named != 1 || n.wronged > 0 {
+			t.Errorf("%+v\n%s", n, screenOf(t, got.Report))
+		}
+	})
+	simulate(t, "healthy", func(t *testing.T) {
+		f := newChangingFabric(t, 4, 1)
+		f.crowdedBlocks()
+		if got := f.accept(t); !got.OK() {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
 }
 
 func TestAcceptNamesAnUnsteadyPort(t *testing.T) {
