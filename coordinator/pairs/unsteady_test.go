@@ -226,7 +226,9 @@ func TestTwoShortBurstsDoNotFailAPort(t *testing.T) {
 func TestPortThatIsNeverSlowAloneOnlyWarns(t *testing.T) {
 	const nodes = 32
 	other := func(test int) port { return port{2 + test%(nodes-2), 0} }
-	isSlow := func(s Sample) bool { return port{1, 0}.isEndOf(s) || other(s.Test).isEndOf(s) || other(s.Test+7).isEndOf(s) }
+	isSlow := func(s Sample) bool {
+		return port{1, 0}.isEndOf(s) || other(s.Test).isEndOf(s) || other(s.Test+7).isEndOf(s)
+	}
 	r, _ := judgeOverTime(t, nodes, 1, slowWhen(0.5, isSlow, func(now float64) bool { return math.Mod(now, 20) > 15 }))
 	if r.Verdict() != record.Warn || !r.IsUnsteady("n1") {
 		t.Errorf("%s: %+v", r.Verdict(), r.Findings())
