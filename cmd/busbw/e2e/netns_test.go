@@ -269,34 +269,72 @@ func TestOversubscribedUplink(t *testing.T) {
 	for _, s := range shapes {
 		f.splitLeaves(t, 3, int(3*mbit/s.ratio))
 		do(fmt.Sprintf("tc -n %s qdisc replace dev eth0 root tbf rate %dmbit burst 32kb latency 200ms", f.ns(4), s.sender))
-		cmd, out, errs := clitest.Command(t, append([]string{"pairs", "--bytes", "256K", "--time", "1ms", "--format", "json"}, join...)...)
-		f.inside(t, cmd, f.nodes-1)
-		status := clitest.ExitCode(cmd.Run())
-		var d struct {
-			Culprits []struct {
-				Side  string
-				Nodes []string
-			}
-			Good             []string
-			Oversubscription pairs.Sharing
-		}
-		if err := json.Unmarshal(out.Bytes(), &d); err != nil {
-			t.Fatalf("%v: %s", err, errs)
-		}
-		var groups [][]string
-		for _, g := range d.Oversubscription.Groups {
-			groups = append(groups, g.Nodes)
-		}
-		got := fmt.Sprintf("exit %d, %d good, culprits %v, groups %v", status, len(d.Good), d.Culprits, groups)
 		want := "exit 0, 6 good, culprits [], groups [[n0 n1 n2] [n3 n4 n5]]"
 		if s.sender < mbit {
 			want = "exit 3, 5 good, culprits [{sending [n4]}], groups [[n0 n1 n2] [n3 n4 n5]]"
 		}
-		t.Logf("%+v: %.2f:1, %s", s, d.Oversubscription.Ratio, got)
-		if got != want || math.Abs(d.Oversubscription.Ratio/s.ratio-1) > 0.2 {
-			t.Errorf("expected %g:1, %s\n%s", s.ratio, want, strings.Join(strings.Fields(out.String()), ""))
+		for try := 1; ; try++ {
+			got := f.measureUplink(t, join)
+			t.Logf("%+v: %.2f:1, %s; %d stalled samples", s, got.Oversubscription.Ratio, got.summary(), got.stalled(mbit))
+			if got.summary() == want && math.Abs(got.Oversubscription.Ratio/s.ratio-1) <= 0.2 {
+				break
+			}
+			if got.stalled(mbit) == 0 || try == maxStalledTries {
+				t.Errorf("expected %g:1, %s\n%s", s.ratio, want, got.document)
+				break
+			}
 		}
 	}
+}
+
+// maxStalledTries is how often a wrong result is measured if the machine stalled. One stall of 0.1 s can hide the groups.
+const maxStalledTries = 4
+
+// An uplinkResult is the outcome of busbw pairs on the leaves n0 to n2 and n3 to n5.
+type uplinkResult struct {
+	Culprits []struct {
+		Side  string
+		Nodes []string
+	}
+	Good             []string
+	Oversubscription pairs.Sharing
+	Pairs            []struct {
+		A, B int
+		GBps float64 `json:"gb_per_s"`
+	}
+	status   int
+	document string
+}
+
+func (f *fabric) measureUplink(t *testing.T, join []string) (r uplinkResult) {
+	t.Helper()
+	cmd, out, errs := clitest.Command(t, append([]string{"pairs", "--bytes", "256K", "--time", "1ms", "--format", "json"}, join...)...)
+	f.inside(t, cmd, f.nodes-1)
+	r.status = clitest.ExitCode(cmd.Run())
+	r.document = strings.Join(strings.Fields(out.String()), "")
+	if err := json.Unmarshal(out.Bytes(), &r); err != nil {
+		t.Fatalf("%v: %s", err, errs)
+	}
+	return r
+}
+
+func (r *uplinkResult) summary() string {
+	var groups [][]string
+	for _, g := range r.Oversubscription.Groups {
+		groups = append(groups, g.Nodes)
+	}
+	return fmt.Sprintf("exit %d, %d good, culprits %v, groups %v", r.status, len(r.Good), r.Culprits, groups)
+}
+
+// stalled counts the slow samples within the first leaf. Nothing is shared or faulty there, so the machine has stalled.
+func (r *uplinkResult) stalled(mbit float64) (samples int) {
+	const leastShare = 0.88 // of the shaped rate; undisturbed pairs reach 0.94 or more
+	for _, p := range r.Pairs {
+		if max(p.A, p.B) < 3 && 8000*p.GBps < leastShare*mbit {
+			samples++
+		}
+	}
+	return samples
 }
 
 // A port at 10 Mbit/s is named among four nodes without a limit, however noisy the others are.
