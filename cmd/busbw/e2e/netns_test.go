@@ -362,8 +362,8 @@ func TestPairsFindATinyLink(t *testing.T) {
 }
 
 // Between machines, the limit is the NIC's rate and not memory bandwidth. veth reports 10 Gb/s.
+// Beside parallel tests, the measured memory bandwidth can be lower than that.
 func TestNICLimitsARunBetweenNodes(t *testing.T) {
-	t.Parallel()
 	f := newFabric(t, make([]string, 3))
 	join := f.workers(t, 1)
 	cmd, out, errs := clitest.Command(t, append([]string{"run", "--scope", "global", "--op", "broadcast", "--sizes", "1M", "-n", "3"}, join...)...)
