@@ -71,7 +71,7 @@ type Cluster struct {
 	PortOf func(node, rank int) int
 	// Bandwidth returns the GB/s from one node to another on a rail.
 	Bandwidth func(from, to, rail int) float64
-	// Contention returns the share of its rate that a stream keeps beside those of its rail, which include it. It may be nil.
+	// Contention returns the share of the line rate that a stream can get beside those of its rail, which include it. It may be nil.
 	Contention func(from, to int, running [][2]int) float64
 	// Loopback returns the GB/s of a port that sends to itself.
 	Loopback func(node, rail int) float64

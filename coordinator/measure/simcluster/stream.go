@@ -88,7 +88,7 @@ func (s *session) streamTime(i, rail int) float64 {
 	}
 	rate /= float64(max(s.streamsOnPort(group[0]), s.streamsOnPort(group[1])))
 	if s.cluster.Contention != nil {
-		rate *= s.cluster.Contention(from.Node, to.Node, s.runningStreams(rail))
+		rate = min(rate, LineRate*s.cluster.Contention(from.Node, to.Node, s.runningStreams(rail))) // the narrowest link decides
 	}
 	if c := s.cluster; ends.GPU {
 		rate = min(rate, LineRate*c.share(GPUSlot, from.Node, rail), LineRate*c.share(GPUSlot, to.Node, rail))
