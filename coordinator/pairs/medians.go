@@ -1,6 +1,7 @@
 package pairs
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -27,6 +28,29 @@ func (t *Table) noteMeanShares(r *record.Result) {
 			*shares = append(*shares, slices.Max(r.RankP50[2*i:2*i+2])/mean)
 		}
 	}
+}
+
+// medianGBps returns the bandwidth of the median message of pair i, or 0 if the test has no times but those.
+func medianGBps(r *record.Result, i int) float64 {
+	seconds := slices.Max(r.RankP50[2*i : 2*i+2])
+	if len(r.RankMean) == 0 || seconds <= 0 {
+		return 0
+	}
+	return float64(r.Bytes) / seconds / 1e9
+}
+
+// ofMedians returns t with the bandwidths of the median messages, or nil if it has none.
+func (t *Table) ofMedians() *Table {
+	if !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.medianGBps > 0 }) {
+		return nil
+	}
+	view := *t
+	view.Bandwidth = slices.Clone(t.Bandwidth)
+	for i := range view.Bandwidth {
+		s := &view.Bandwidth[i]
+		s.Value = cmp.Or(s.medianGBps, s.Value)
+	}
+	return &view
 }
 
 type meanShares struct{ oneWay, both []float64 }

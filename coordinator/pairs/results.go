@@ -95,7 +95,7 @@ func samplesOf(r record.Result) (samples []Sample) {
 		if len(r.PortFaults) == 0 {
 			s.Value = slices.Max(r.RankTimes()[2*i : 2*i+2])
 			if r.Bytes > maxLatencyBytes && s.Value > 0 {
-				s.Value = float64(r.Bytes) / s.Value / 1e9
+				s.Value, s.medianGBps = float64(r.Bytes)/s.Value/1e9, medianGBps(&r, i)
 			}
 		}
 		if p.Rail < MaxRails && s.Value > 0 {

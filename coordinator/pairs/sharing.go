@@ -26,6 +26,8 @@ type Sharing struct {
 	BisectionGBps float64  `json:"bisection_gb_per_s,omitempty"`
 	Groups        []Group  `json:"groups,omitempty"`    // absent if they were not found
 	Ungrouped     []string `json:"ungrouped,omitempty"` // nodes whose group is unknown
+
+	hasLeaves bool // the user has listed the leaf switches
 }
 
 // Group is a set of nodes that share an uplink on each rail.
@@ -38,9 +40,24 @@ type Group struct {
 	Ratio float64 `json:"ratio,omitempty"`
 }
 
+// withGroups returns c, or the contention among the median messages if only that shows the groups. A pause of a machine hides
+// them, because it also slows the pairs within a group. The nodes are not judged by those medians, which omit stalls.
+func (c *contention) withGroups() *contention {
+	if c.groups != nil {
+		return c
+	}
+	if view := c.t.ofMedians(); view != nil {
+		if m := view.findContention(); m != nil && m.groups != nil && !m.slowAlone {
+			return m
+		}
+	}
+	return c
+}
+
 // sharing returns the report on the shared links.
 func (c *contention) sharing(expected float64) *Sharing {
 	s := &Sharing{Verdict: record.Warn, AloneGBps: c.alone, TogetherGBps: c.together, Ratio: c.alone / c.together, Expected: expected}
+	s.hasLeaves = len(leavesOf(c.t.Leaf)) > 1
 	if c.groups != nil {
 		c.describeGroups(s)
 	}
@@ -161,6 +178,8 @@ func (s *Sharing) finding() record.Finding {
 		f.Want = f.BareWant + " (--max-oversubscription, or the profile)"
 	}
 	switch {
+	case len(s.Groups) == 0 && s.hasLeaves:
+		f.Remedy = "the listed leaves do not explain it: check that list, the routing and the nodes' CPU load, and test again"
 	case len(s.Groups) == 0:
 		f.Remedy = "list each node's leaf switch (--leaves FILE); if the fabric is non-blocking, check its routing and the nodes' CPU load"
 	case s.Verdict == record.Fail:
@@ -183,7 +202,7 @@ func (t *Table) judgeFabric(l Limits) (r *Report) {
 		r.judged = view
 		c.withholdUnjudged(r, view)
 		if c.groups != nil || !c.slowAlone {
-			r.Sharing = c.sharing(l.Oversubscription)
+			r.Sharing = c.withGroups().sharing(l.Oversubscription)
 			r.Fabric = append(r.Fabric, r.Sharing.finding())
 		}
 	}

@@ -224,6 +224,41 @@ func TestOversubscriptionFailsOnlyAgainstAnExpectation(t *testing.T) {
 	}
 }
 
+// A pause of the machine slows all pairs of a test, but not their median messages.
+func TestPausesHideNoOversubscription(t *testing.T) {
+	for seed := range uint64(20) {
+		f := newLeafFabric(seed, 6, 1, 3, 2, true)
+		f.limit.Oversubscription = 1.6
+		f.run(t)
+		paused := map[int]bool{}
+		for _, s := range f.table.Bandwidth {
+			if len(paused) < 3 && f.leafOf[s.A] == f.leafOf[s.B] && !s.Alone && s.Direction == OneWay {
+				paused[s.Test] = true
+			}
+		}
+		for i := range f.table.Bandwidth {
+			s := &f.table.Bandwidth[i]
+			if s.medianGBps = s.Value; paused[s.Test] {
+				s.Value *= 0.8
+			}
+		}
+		r := reportOf(t, f.table, f.limit)
+		if s := r.Sharing; s == nil || len(s.Groups) != 2 || math.Abs(s.Ratio-2) > 0.15 || s.Verdict != record.Fail {
+			t.Errorf("seed %d: %+v", seed, s)
+		}
+	}
+}
+
+func TestAdviceWithoutGroupsAsksForLeavesOnce(t *testing.T) {
+	for leaves, asks := range map[string]bool{"": true, "aabb": false} {
+		c := &contention{t: tableOf("0-3=1"), alone: 45, together: 20}
+		c.t.Leaf = strings.Split(leaves, "")
+		if remedy := c.sharing(0).finding().Remedy; strings.Contains(remedy, "--leaves") != asks {
+			t.Errorf("leaves %q: %s", leaves, remedy)
+		}
+	}
+}
+
 // If the budget runs out, a port that was only ever contended may be slow.
 func TestContendedPortsDoNotPass(t *testing.T) {
 	f := newLeafFabric(1, 64, 1, 8, 2, true)
@@ -335,7 +370,7 @@ func TestBisectionNeedsAThirdOfTheNodes(t *testing.T) {
 	expectByRule(t, "two of seven, but not of eight", "50 0", bisection(0, 2, 5), bisection(0, 2, 6))
 	expectByRule(t, "nodes without a group do not count", "50 0", bisection(3, 2, 5), bisection(3, 2, 6))
 	expectByRule(t, "the weaker half, rounded down", "150 150", bisection(0, 4, 4, 4, 4), bisection(0, 4, 4, 4, 4, 4))
-	expectByRule(t, "all fields", "{pass 45 5 1.5 2 50 [{L0 [n0] 50 1} {L1 [n1 n2 n3] 100 1.5}] [n4 n5]}", *sharingOfLeaves(2, 2, 1, 3))
+	expectByRule(t, "all fields", "{pass 45 5 1.5 2 50 [{L0 [n0] 50 1} {L1 [n1 n2 n3] 100 1.5}] [n4 n5] true}", *sharingOfLeaves(2, 2, 1, 3))
 }
 
 func TestFindingAboutOversubscription(t *testing.T) {

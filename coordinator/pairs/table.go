@@ -39,6 +39,8 @@ type Sample struct {
 	Test       int     // samples with the same number ran at the same time; 0 if unknown
 	Value      float64 // GB/s per direction, or seconds in Table.Latency
 	Annotation string  // an operator's comment on the value, such as "crossing TOR"
+
+	medianGBps float64 // of its median message; 0 if unknown
 }
 
 // Table holds the pair measurements of a set of nodes.

@@ -1,6 +1,7 @@
 package pairs
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -163,6 +164,9 @@ func TestBandwidthIsBytesOverTime(t *testing.T) {
 		}
 		if got := table.MedianGBps(); got != want {
 			t.Errorf("means %v: %g GB/s, want %g", means, got, want)
+		}
+		if got := cmp.Or(table.ofMedians(), table).MedianGBps(); got != 4 {
+			t.Errorf("means %v: the median message has %g GB/s, want 4", means, got)
 		}
 	}
 }

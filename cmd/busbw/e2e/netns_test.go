@@ -287,7 +287,7 @@ func TestOversubscribedUplink(t *testing.T) {
 	}
 }
 
-// maxStalledTries is how often a wrong result is measured if the machine stalled. One stall of 0.1 s can hide the groups.
+// maxStalledTries is how often a wrong result is measured if the machine stalled. Stalls can leave all nodes unknown.
 const maxStalledTries = 4
 
 // An uplinkResult is the outcome of busbw pairs on the leaves n0 to n2 and n3 to n5.
