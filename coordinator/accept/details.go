@@ -64,7 +64,7 @@ func (in *Input) covered(r *Report) (out []string) {
 	}
 	out = append(out, in.Interfaces...)
 	if in.Pairs != nil && len(in.Pairs.Levels) > 0 {
-		out = append(out, in.Pairs.Levels[0].Notes()...)
+		out = slices.Concat(out, in.Pairs.Levels[0].Notes(), in.Pairs.SlowTests)
 	}
 	out = append(out, in.PairCaveats...)
 	if trays := len(bestOfTrays(in.networkBlocks())); trays > 0 {

@@ -63,7 +63,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 		return nil, &skipError{"pair tests need two nodes on which NCCL uses the RDMA ports", false}
 	}
 	if p.report != nil && len(p.report.Levels) > 0 {
-		a.printNotes(p.report.Levels[0].Notes())
+		a.printNotes(slices.Concat(p.report.Levels[0].Notes(), p.report.SlowTests))
 	}
 	a.credit(pairsName, left)
 	a.steadiness = steadiness{path: path, isOpen: p.report != nil && len(p.table.Long) == 0}

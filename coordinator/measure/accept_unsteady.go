@@ -55,6 +55,7 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 	})
 	if report != nil {
 		a.input.Pairs = a.input.Pairs.WithFindingsOf(report)
+		a.printNotes(report.SlowTests)
 	}
 	return a.pathError(s.path, err)
 }

@@ -246,7 +246,9 @@ func TestUnsteadyRates(t *testing.T) {
 				}
 				t.Logf("of %d: accepted %d, port named %d, its node failed %d, a healthy one %d, GPUDirect blamed %d; mean %.0f s",
 					*seedCount, n.accepted, n.named, n.failed, n.wronged, n.gpuDirect, n.seconds/float64(*seedCount))
-				hasGoal := row.isFaulty && nodes >= 4 && !strings.HasSuffix(row.name, "neighbor")
+				// Among four nodes, most pairs cross the uplink, which can hide the port's loss.
+				isMasked := row.name == "shared-uplink" && nodes == 4
+				hasGoal := row.isFaulty && nodes >= 4 && !strings.HasSuffix(row.name, "neighbor") && !isMasked
 				if n.wronged > 0 || hasGoal && 10*n.named < 9*int(*seedCount) {
 					t.Error("want the port named in 9 of 10 acceptances, and no healthy node failed")
 				}
@@ -274,6 +276,29 @@ func TestSharedUplinkHidesNoUnsteadyPort(t *testing.T) {
 			t.Error(screenOf(t, got.Report))
 		}
 	})
+}
+
+func TestAcceptStatesSlowTestsThatCanBeChance(t *testing.T) {
+	for name, slowTest := range map[string]int{"in the pair stage": 4, "after a slow collective": 22} {
+		simulate(t, name, func(t *testing.T) {
+			f := newChangingFabric(t, 4, 1)
+			f.slowLate(func(_, _, _ int) bool { return true }, false)
+			others := f.share
+			f.share = func(from, to, rail int) float64 {
+				if (from == 1 || to == 1) && rail == 0 && f.Commands[launch.KindStreamStart] == slowTest {
+					return 0.5
+				}
+				return others(from, to, rail)
+			}
+			got := f.accept(t)
+			isStated := slices.ContainsFunc(got.Covered, func(phrase string) bool {
+				return strings.Contains(phrase, simcluster.Host(1)) && strings.HasSuffix(phrase, "can be chance")
+			})
+			if !got.OK() || !isStated {
+				t.Errorf("covered: %q\n%s", got.Covered, screenOf(t, got.Report))
+			}
+		})
+	}
 }
 
 func TestAcceptNamesAnUnsteadyPort(t *testing.T) {

@@ -90,6 +90,7 @@ type Report struct {
 	Next       []Probe   `json:"next,omitempty"`       // measurements, each to run alone, that would raise the confidence
 	Together   []Probe   `json:"together,omitempty"`   // to run before Next: disjoint pairs that show which nodes form a group
 	Notes      []string  `json:"notes,omitempty"`
+	SlowTests  []string  `json:"-"` // the notes that count slow tests for which no part is blamed
 
 	Sharing *Sharing         `json:"oversubscription,omitempty"` // nil unless pairs are faster alone than together
 	Fabric  []record.Finding `json:"fabric,omitempty"`           // findings without a slow part: about the whole set, or a port count

@@ -206,7 +206,7 @@ func (t *timeline) culpritOf(d portDips) Culprit {
 // noteDips states dips that are too few for a warning.
 func (t *timeline) noteDips(r *Report, d portDips) {
 	if c := t.culpritOf(d); !slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return c.explains(&o) }) {
-		r.Notes = append(r.Notes, fmt.Sprintf("%s reached only %s, which can be chance", c.Subject(), c.got()))
+		r.noteSlowTests(fmt.Sprintf("%s reached only %s, which can be chance", c.Subject(), c.got()))
 	}
 }
 
@@ -214,9 +214,13 @@ func (t *timeline) noteDips(r *Report, d portDips) {
 func (t *Table) noteVariation(r *Report) {
 	all := slices.Concat(t.Bandwidth, t.Long)
 	if slow := t.countSlowRepeats(all); slow > 0 {
-		r.Notes = append(r.Notes, fmt.Sprintf("in %d of %d tests, a pair was over %g %% slower than at another time; "+
+		r.noteSlowTests(fmt.Sprintf("in %d of %d tests, a pair was over %g %% slower than at another time; "+
 			"without a second pair, an unsteady port looks like other load", slow, len(all), 100*straggler.SinglePair.Margin()))
 	}
+}
+
+func (r *Report) noteSlowTests(note string) {
+	r.Notes, r.SlowTests = append(r.Notes, note), append(r.SlowTests, note)
 }
 
 // countSlowRepeats counts the samples that are clearly slower than another of the same transfer.
