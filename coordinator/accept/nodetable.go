@@ -164,8 +164,8 @@ func (in *Input) slowestPorts() map[string][]record.Finding {
 					m.Value, m.Part = v, fmt.Sprintf("rail %d", port/2)
 				}
 			}
-			m = in.withFailedRate(m, node, lv)
-			f := record.Finding{Verdict: in.portVerdict(node, m), Want: want, Measured: m}
+			f := in.withFailedRate(record.Finding{Want: want, Measured: m}, node, lv)
+			f.Verdict = in.portVerdict(node, f.Measured)
 			out[node] = append(out[node], f)
 		}
 	}
@@ -179,9 +179,10 @@ func portTest(direction pairs.Direction) record.TestID {
 	return record.PortOneWayTest
 }
 
-// withFailedRate returns m with the bandwidth that a failure of the node states, so that a report has only one. The
-// best partner would hide a fault that comes and goes.
-func (in *Input) withFailedRate(m record.Measured, node string, lv pairs.Level) record.Measured {
+// withFailedRate returns f with the bandwidth that a failure of the node states, so that a report has only one. The
+// best partner would hide a fault that comes and goes. The failure's limit replaces that of f if it is the only one missed.
+func (in *Input) withFailedRate(f record.Finding, node string, lv pairs.Level) record.Finding {
+	m := &f.Measured
 	for i := range in.Pairs.Culprits {
 		c := &in.Pairs.Culprits[i]
 		isSlower := lv.Covers(c) && c.GBps > 0 && c.GBps < m.Value
@@ -195,9 +196,13 @@ func (in *Input) withFailedRate(m record.Measured, node string, lv pairs.Level) 
 			if len(c.Rails) == 1 {
 				m.Part = fmt.Sprintf("rail %d", c.Rails[0])
 			}
+			if m.Limit <= m.Value && m.Value < c.Want {
+				m.Limit, m.Relative = c.Want, true
+				f.Want = fmt.Sprintf("at least %s (from the other pair tests)", textfmt.Speed(c.Want))
+			}
 		}
 	}
-	return m
+	return f
 }
 
 // blames reports whether the node gets the verdict of culprit c, as in PairFindings.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
+	"busbw/reports/textfmt"
 )
 
 // A changingFabric connects HGX nodes with transfers whose rate changes over time.
@@ -313,6 +315,38 @@ func TestAcceptNamesAnUnsteadyPort(t *testing.T) {
 			}
 			if !strings.Contains(got.Conclusion.Next, "--long-rounds 48") {
 				t.Errorf("the re-test is too short: %s", got.Conclusion.Next)
+			}
+		})
+	}
+}
+
+// The table must not pass a port that the findings blame, whichever limit is stated.
+func TestTableShowsTheLimitThatAnUnsteadyPortMisses(t *testing.T) {
+	for name, c := range map[string]struct {
+		plant      func(*changingFabric)
+		limit      float64 // GB/s
+		isRelative bool
+	}{
+		"the profile's limit": {func(*changingFabric) {}, 47.5, false},
+		"a lower limit":       {func(f *changingFabric) { f.opts.MinGBps, f.opts.MinBothGBps = 20, 40 }, 41, true},
+	} {
+		simulate(t, name, func(t *testing.T) {
+			f := newChangingFabric(t, 4, 1)
+			f.halvePort(func() bool { return int(f.seconds())%13 < 4 })
+			c.plant(f)
+			got := f.accept(t)
+			table := got.Details.NodeTable
+			column := slices.IndexFunc(table.Tests, func(x record.NodeTest) bool { return x.ID == record.PortOneWayTest })
+			for _, row := range table.Rows {
+				cell := row.Cells[column]
+				isRight := cell.Verdict == record.Pass
+				if row.Node == simcluster.Host(f.faulty.Node) {
+					isRight = cell.Verdict == record.Fail && math.Abs(cell.Limit-c.limit) < 0.2 && cell.Relative == c.isRelative &&
+						strings.Contains(table.Tests[column].Expected, textfmt.Speed(cell.Limit))
+				}
+				if !isRight {
+					t.Errorf("%s: %+v, expected %q\n%s", row.Node, cell, table.Tests[column].Expected, screenOf(t, got.Report))
+				}
 			}
 		})
 	}
