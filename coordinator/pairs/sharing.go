@@ -27,7 +27,8 @@ type Sharing struct {
 	Groups        []Group  `json:"groups,omitempty"`    // absent if they were not found
 	Ungrouped     []string `json:"ungrouped,omitempty"` // nodes whose group is unknown
 
-	hasLeaves bool // the user has listed the leaf switches
+	hasLeaves     bool // the user has listed the leaf switches
+	timesMessages bool // the pairs timed single messages, so their rates can add up to more than the uplink carries
 }
 
 // Group is a set of nodes that share an uplink on each rail.
@@ -40,36 +41,41 @@ type Group struct {
 	Ratio float64 `json:"ratio,omitempty"`
 }
 
-// withGroups returns c, or the contention among the median messages if only that shows the groups. A pause of a machine hides
-// them, because it also slows the pairs within a group. The nodes are not judged by those medians, which omit stalls.
-func (c *contention) withGroups() *contention {
-	if c.groups != nil {
-		return c
+// worstSharing returns the report of c, or that of the median messages if only they show the groups, or they show a higher ratio.
+// A pause of a machine hides the groups, because it also slows the pairs within one. And a mean overstates an uplink, because it
+// includes the time after other pairs have finished. The nodes are not judged by those medians, which omit stalls.
+func (c *contention) worstSharing(expected float64) *Sharing {
+	s, view := c.sharing(expected), c.t.ofMedians()
+	if view == nil {
+		return s
 	}
-	if view := c.t.ofMedians(); view != nil {
-		if m := view.findContention(); m != nil && m.groups != nil && !m.slowAlone {
-			return m
+	if m := view.findContention(); m != nil && m.groups != nil && !m.slowAlone {
+		if ofMedians := m.sharing(expected); c.groups == nil || ofMedians.Ratio > s.Ratio {
+			return ofMedians
 		}
 	}
-	return c
+	return s
 }
 
 // sharing returns the report on the shared links.
 func (c *contention) sharing(expected float64) *Sharing {
 	s := &Sharing{Verdict: record.Warn, AloneGBps: c.alone, TogetherGBps: c.together, Ratio: c.alone / c.together, Expected: expected}
-	s.hasLeaves = len(leavesOf(c.t.Leaf)) > 1
+	s.hasLeaves, s.timesMessages = len(leavesOf(c.t.Leaf)) > 1, !c.t.streamed
 	if c.groups != nil {
 		c.describeGroups(s)
 	}
 	switch {
 	case expected == 0:
-	case straggler.SharedLink.Slow(1/s.Ratio, 1/expected):
+	case s.Ratio > s.maxRatio():
 		s.Verdict = record.Fail
 	case c.groups != nil: // a lower bound cannot pass
 		s.Verdict = record.Pass
 	}
 	return s
 }
+
+// maxRatio returns the ratio above which the fabric fails: Expected, with a margin for the measurement.
+func (s *Sharing) maxRatio() float64 { return s.Expected / straggler.SharedLink.Limit(1) }
 
 func (c *contention) describeGroups(s *Sharing) {
 	s.Ratio = 0
@@ -173,9 +179,12 @@ func (s *Sharing) finding() record.Finding {
 	if len(s.Ungrouped) > 0 {
 		add("the group of %s is unknown", textfmt.Some(s.Ungrouped))
 	}
+	if s.Verdict == record.Pass && s.timesMessages {
+		add("over TCP or NCCL, the true ratio can be higher, especially with a small --bytes")
+	}
 	if s.Expected > 0 {
 		f.BareWant = fmt.Sprintf("at most %g:1", s.Expected)
-		f.Want = f.BareWant + " (--max-oversubscription, or the profile)"
+		f.Want = fmt.Sprintf("%s (--max-oversubscription, or the profile; fails above %.2f:1)", f.BareWant, s.maxRatio())
 	}
 	switch {
 	case len(s.Groups) == 0 && s.hasLeaves:
@@ -202,7 +211,7 @@ func (t *Table) judgeFabric(l Limits) (r *Report) {
 		r.judged = view
 		c.withholdUnjudged(r, view)
 		if c.groups != nil || !c.slowAlone {
-			r.Sharing = c.withGroups().sharing(l.Oversubscription)
+			r.Sharing = c.worstSharing(l.Oversubscription)
 			r.Fabric = append(r.Fabric, r.Sharing.finding())
 		}
 	}

@@ -249,6 +249,26 @@ func TestPausesHideNoOversubscription(t *testing.T) {
 	}
 }
 
+// Once a pair has finished, the others on its uplink speed up, which raises their means. Stalls of an uplink lower only those.
+func TestRatioIsTheHigherOfMeansAndMedians(t *testing.T) {
+	for _, c := range []struct{ meanShare, ratio float64 }{{1.15, 2}, {0.8, 2.5}} {
+		for seed := range uint64(20) {
+			f := newLeafFabric(seed, 6, 1, 3, 2, true)
+			f.limit.Oversubscription = 1.6
+			r, _ := f.run(t)
+			for i := range f.table.Bandwidth {
+				s := &f.table.Bandwidth[i]
+				if s.medianGBps = s.Value; s.Value < 0.6*r.Sharing.AloneGBps {
+					s.Value *= c.meanShare
+				}
+			}
+			if s := reportOf(t, f.table, f.limit).Sharing; s == nil || math.Abs(s.Ratio-c.ratio) > 0.15 || s.Verdict != record.Fail {
+				t.Errorf("means at %g of the medians, seed %d: %+v", c.meanShare, seed, s)
+			}
+		}
+	}
+}
+
 func TestAdviceWithoutGroupsAsksForLeavesOnce(t *testing.T) {
 	for leaves, asks := range map[string]bool{"": true, "aabb": false} {
 		c := &contention{t: tableOf("0-3=1"), alone: 45, together: 20}
@@ -256,6 +276,24 @@ func TestAdviceWithoutGroupsAsksForLeavesOnce(t *testing.T) {
 		if remedy := c.sharing(0).finding().Remedy; strings.Contains(remedy, "--leaves") != asks {
 			t.Errorf("leaves %q: %s", leaves, remedy)
 		}
+	}
+}
+
+func TestPassOfAnUplinkSaysIfItsRatioCanBeTooLow(t *testing.T) {
+	for rule, c := range map[string]struct {
+		isStreamed bool
+		expected   float64
+		want       string
+	}{
+		"single messages": {false, 2, "pass true"},
+		"RDMA streams":    {true, 2, "pass false"},
+		"a failure":       {false, 1.5, "fail false"},
+	} {
+		f := newLeafFabric(1, 6, 1, 3, 2, true)
+		f.table.streamed, f.limit.Oversubscription = c.isStreamed, c.expected
+		r, _ := f.run(t)
+		isSaid := slices.ContainsFunc(r.Fabric[0].Evidence, func(e record.Evidence) bool { return strings.Contains(e.Value, "--bytes") })
+		expectByRule(t, rule, c.want, r.Fabric[0].Verdict, isSaid)
 	}
 }
 
@@ -370,7 +408,8 @@ func TestBisectionNeedsAThirdOfTheNodes(t *testing.T) {
 	expectByRule(t, "two of seven, but not of eight", "50 0", bisection(0, 2, 5), bisection(0, 2, 6))
 	expectByRule(t, "nodes without a group do not count", "50 0", bisection(3, 2, 5), bisection(3, 2, 6))
 	expectByRule(t, "the weaker half, rounded down", "150 150", bisection(0, 4, 4, 4, 4), bisection(0, 4, 4, 4, 4, 4))
-	expectByRule(t, "all fields", "{pass 45 5 1.5 2 50 [{L0 [n0] 50 1} {L1 [n1 n2 n3] 100 1.5}] [n4 n5] true}", *sharingOfLeaves(2, 2, 1, 3))
+	expectByRule(t, "all fields", "{pass 45 5 1.5 2 50 [{L0 [n0] 50 1} {L1 [n1 n2 n3] 100 1.5}] [n4 n5] true true}",
+		*sharingOfLeaves(2, 2, 1, 3))
 }
 
 func TestFindingAboutOversubscription(t *testing.T) {
@@ -382,11 +421,11 @@ func TestFindingAboutOversubscription(t *testing.T) {
 		sharing *Sharing
 		want    string
 	}{
-		"two groups":         {sharingOfLeaves(4, 0, 4, 4), "pass [4:1 L0 L1] [50 50] [4:1 4:1] [] 3"},
-		"the worst of three": {sharingOfLeaves(2, 0, 1, 5, 5), "fail [2.5:1 L1] [100 3] [2:1 2:1 full rate] [] 4"},
+		"two groups":         {sharingOfLeaves(4, 0, 4, 4), "pass [4:1 L0 L1] [50 50] [4:1 4:1 4.44:1] [] 4"},
+		"the worst of three": {sharingOfLeaves(2, 0, 1, 5, 5), "fail [2.5:1 L1] [100 3] [2:1 2:1 2.22:1 full rate] [] 4"},
 		"no expectation":     {sharingOfLeaves(0, 1, 4, 4), "warn [4:1 L0 L1] [50 50] [--max-oversubscription 4] [] 4"},
 		"no groups": {&Sharing{Verdict: record.Fail, Ratio: 2.67, AloneGBps: 48, TogetherGBps: 18, Expected: 1},
-			"fail [2.7:1] [48 18] [1:1 1:1 --leaves] [] 1"},
+			"fail [2.7:1] [48 18] [1:1 1:1 1.11:1 --leaves] [] 1"},
 	} {
 		f := c.sharing.finding()
 		expectByRule(t, rule, "oversubscription "+c.want, f.ID, f.Verdict, facts(f.Got), facts(f.BareWant, f.Want, f.Remedy), len(f.Evidence))
