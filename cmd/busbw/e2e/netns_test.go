@@ -273,8 +273,12 @@ func TestOversubscribedUplink(t *testing.T) {
 		if s.sender < mbit {
 			want = "exit 3, 5 good, culprits [{sending [n4]}], groups [[n0 n1 n2] [n3 n4 n5]]"
 		}
+		size := "256K"
+		if s.ratio < 2 { // small messages understate the ratio, and this one is near the margin
+			size = "1M"
+		}
 		for try := 1; ; try++ {
-			got := f.measureUplink(t, join)
+			got := f.measureUplink(t, join, size)
 			t.Logf("%+v: %.2f:1, %s; %d stalled samples", s, got.Oversubscription.Ratio, got.summary(), got.stalled(mbit))
 			if got.summary() == want && math.Abs(got.Oversubscription.Ratio/s.ratio-1) <= 0.2 {
 				break
@@ -306,9 +310,9 @@ type uplinkResult struct {
 	document string
 }
 
-func (f *fabric) measureUplink(t *testing.T, join []string) (r uplinkResult) {
+func (f *fabric) measureUplink(t *testing.T, join []string, size string) (r uplinkResult) {
 	t.Helper()
-	cmd, out, errs := clitest.Command(t, append([]string{"pairs", "--bytes", "256K", "--time", "1ms", "--format", "json"}, join...)...)
+	cmd, out, errs := clitest.Command(t, append([]string{"pairs", "--bytes", size, "--time", "1ms", "--format", "json"}, join...)...)
 	f.inside(t, cmd, f.nodes-1)
 	r.status = clitest.ExitCode(cmd.Run())
 	r.document = strings.Join(strings.Fields(out.String()), "")
