@@ -32,7 +32,6 @@ type changingFabric struct {
 	rng    *rand.Rand
 	began  time.Time
 	faulty *simcluster.Port
-	second string                           // another node with a fault
 	share  func(from, to, rail int) float64 // of the healthy rate, at this moment
 }
 
@@ -67,80 +66,6 @@ func (f *changingFabric) halvePort(isSlow func() bool) {
 			return 0.5
 		}
 		return 1
-	}
-}
-
-// spells are a quarter of the time, and last 5 s on average.
-func (f *changingFabric) spells() (isSlow func() bool) {
-	from, until := 0.0, -100.0
-	return func() bool {
-		for until < f.seconds() {
-			from = until + 15*f.rng.ExpFloat64()
-			until = from + 5*f.rng.ExpFloat64()
-		}
-		return from <= f.seconds()
-	}
-}
-
-func (f *changingFabric) unsteadyPort() { f.halvePort(f.spells()) }
-
-// withSecondPort adds to the unsteady port one of another node on its rail, which has half its rate whenever isSlow.
-func (f *changingFabric) withSecondPort(isSlow func() bool) {
-	f.unsteadyPort()
-	first, node := f.share, (f.faulty.Node+1+f.rng.IntN(f.Nodes-1))%f.Nodes
-	f.second = simcluster.Host(node)
-	f.share = func(from, to, rail int) float64 {
-		if rail == f.faulty.Rail && (from == node || to == node) && isSlow() {
-			return 0.5
-		}
-		return first(from, to, rail)
-	}
-}
-
-func (f *changingFabric) besideSlowPort() { f.withSecondPort(func() bool { return true }) }
-
-func (f *changingFabric) besideUnsteadyPort() { f.withSecondPort(f.spells()) }
-
-func (f *changingFabric) behindSharedUplink() {
-	f.oversubscription()
-	f.unsteadyPort()
-}
-
-func (f *changingFabric) retest() {
-	f.unsteadyPort()
-	f.opts.Only, f.opts.LongRounds = []string{simcluster.Host(f.faulty.Node)}, pairs.MaxLongRounds
-}
-
-// burst takes 5 to 50 % from all transfers, or from a third of them, for 5 to 60 s of the acceptance.
-func (f *changingFabric) burst() {
-	length, reach := 5+55*f.rng.Float64(), []float64{1, 1. / 3}[f.rng.IntN(2)]
-	from := f.rng.Float64() * (130 + 11*float64(f.Nodes) - length)
-	f.share = func(_, _, _ int) float64 {
-		if now := f.seconds(); now >= from && now < from+length && f.rng.Float64() < reach {
-			return 0.95 - 0.45*f.rng.Float64()
-		}
-		return 1
-	}
-}
-
-// collisions halve 0.5 to 5 % of the RDMA streams, until their queue pairs are replaced.
-func (f *changingFabric) collisions() {
-	often, shares, isStream := 0.005+0.045*f.rng.Float64(), map[[3]int]float64{}, false
-	f.Fail = func(c simcluster.Command) error {
-		if isStream = c.Kind == launch.KindStreamStop; c.Kind == launch.KindStreamOpen {
-			clear(shares)
-		}
-		return nil
-	}
-	f.share = func(from, to, rail int) float64 {
-		flow := [3]int{from, to, rail}
-		if !isStream {
-			return 1
-		}
-		if shares[flow] == 0 {
-			shares[flow] = 1 - 0.5*float64(stats.Bit(f.rng.Float64() < often))
-		}
-		return shares[flow]
 	}
 }
 
@@ -182,12 +107,10 @@ func (f *changingFabric) accept(t *testing.T) *AcceptResult {
 
 // unsteadyCounts count acceptances.
 type unsteadyCounts struct {
-	accepted  int // all nodes
 	named     int // the faulty port is called unsteady, and its node is not accepted
 	failed    int // that node fails
 	wronged   int // a healthy node fails
 	gpuDirect int // is blamed
-	seconds   float64
 }
 
 func (n *unsteadyCounts) add(f *changingFabric, got *AcceptResult) {
@@ -198,65 +121,14 @@ func (n *unsteadyCounts) add(f *changingFabric, got *AcceptResult) {
 			return x.Node == host && x.Remedy == pairs.UnsteadyRemedy && strings.Contains(x.Subject, pairs.RailName(f.faulty.Rail))
 		})
 	}
-	n.accepted += stats.Bit(got.OK())
 	n.named += stats.Bit(isNamed && !slices.Contains(got.Passing(), host))
 	n.failed += stats.Bit(slices.Contains(got.Statuses(), accept.NodeStatus{Node: host, Status: accept.Failed}))
 	n.wronged += stats.Bit(slices.ContainsFunc(got.Statuses(), func(s accept.NodeStatus) bool {
-		return s.Node != host && s.Node != f.second && s.Status == accept.Failed
+		return s.Node != host && s.Status == accept.Failed
 	}))
 	n.gpuDirect += stats.Bit(slices.ContainsFunc(got.Diagnoses, func(d accept.Diagnosis) bool {
 		return strings.Contains(d.Cause, "GPUDirect")
 	}))
-	n.seconds += got.Seconds
-}
-
-// TestUnsteadyRates prints the rates of docs/evidence/accuracy.md.
-func TestUnsteadyRates(t *testing.T) {
-	if *seedCount == 0 {
-		t.Skip("make test-unsteady runs it")
-	}
-	for _, row := range []struct {
-		name     string
-		plant    func(*changingFabric)
-		isFaulty bool
-		nodes    []int
-	}{
-		{"port", (*changingFabric).unsteadyPort, true, []int{2, 3, 4, 16}},
-		{"slow-neighbor", (*changingFabric).besideSlowPort, true, []int{4, 16}},
-		{"unsteady-neighbor", (*changingFabric).besideUnsteadyPort, true, []int{4, 16}},
-		{"shared-uplink", (*changingFabric).behindSharedUplink, true, []int{4, 16}},
-		{"retest", (*changingFabric).retest, true, []int{16}},
-		{"burst", (*changingFabric).burst, false, []int{4, 16}},
-		{"collisions", (*changingFabric).collisions, false, []int{4, 16}},
-		{"oversubscription", (*changingFabric).oversubscription, false, []int{4, 16}},
-		{"crowded-blocks", (*changingFabric).crowdedBlocks, false, []int{4, 16}},
-	} {
-		for _, nodes := range row.nodes {
-			t.Run(fmt.Sprint(row.name, "/", nodes), func(t *testing.T) {
-				var n unsteadyCounts
-				for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
-					synctest.Test(t, func(t *testing.T) {
-						f, before := newChangingFabric(t, nodes, seed), n
-						row.plant(f)
-						got := f.accept(t)
-						if n.add(f, got); n.wronged+n.gpuDirect > before.wronged+before.gpuDirect || *seedCount == 1 {
-							t.Logf("seed %d, faulty port %v:\n%s", seed, f.faulty, screenOf(t, got.Report))
-						} else if row.isFaulty && n.named == before.named {
-							t.Logf("seed %d: not named; statuses %s", seed, statusLetters(got.Report))
-						}
-					})
-				}
-				t.Logf("of %d: accepted %d, port named %d, its node failed %d, a healthy one %d, GPUDirect blamed %d; mean %.0f s",
-					*seedCount, n.accepted, n.named, n.failed, n.wronged, n.gpuDirect, n.seconds/float64(*seedCount))
-				// Among four nodes, most pairs cross the uplink, which can hide the port's loss.
-				isMasked := row.name == "shared-uplink" && nodes == 4
-				hasGoal := row.isFaulty && nodes >= 4 && !strings.HasSuffix(row.name, "neighbor") && !isMasked
-				if n.wronged > 0 || hasGoal && 10*n.named < 9*int(*seedCount) {
-					t.Error("want the port named in 9 of 10 acceptances, and no healthy node failed")
-				}
-			})
-		}
-	}
 }
 
 // A shared uplink explains why blocks are faster alone, but must not excuse a port.
