@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/ssh"
 	"busbw/coordinator/verdict"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -24,7 +25,7 @@ import (
 // maxHostFile limits the size of a file of node names, in bytes.
 const maxHostFile = 4 << 20
 
-// hostlist is a flag with node names in Slurm's notation. As for srun, a value with a slash is a file of such names.
+// hostlist is a flag with node names, written as for --ssh. As for srun, a value with a slash is a file of such names.
 // Repeating the flag adds names.
 type hostlist struct {
 	names []string
@@ -41,7 +42,7 @@ func (h *hostlist) Set(value string) error {
 	if err != nil {
 		return err
 	}
-	names, err := textfmt.ParseHostlist(h.String() + "," + list)
+	names, err := ssh.ParseNames(h.String() + "\n" + list)
 	h.names, h.given = names, true
 	return err
 }

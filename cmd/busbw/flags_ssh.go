@@ -149,7 +149,7 @@ func (c *clusterFlags) startOverSSH(ctx context.Context, errs io.Writer) (*launc
 		return nil, errors.Join(workers.Failures(), hostFileHint(o.Hosts), workers.Close())
 	}
 	options := c.joinOptions(workers.Secret, errs)
-	options.Seeds, options.EverySeed = workers.Seeds(), true
+	options.Seeds, options.EverySeed, options.Listed = workers.Seeds(), true, workers.Listed()
 	joined, err := cluster.Join(ctx, options)
 	if err != nil {
 		return nil, errors.Join(err, workers.Close())

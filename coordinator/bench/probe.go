@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
@@ -68,7 +67,7 @@ func (b *Bench) ProbePairs(ctx context.Context) (*record.Straggler, error) {
 	if err != nil {
 		return nil, err
 	}
-	return p.verdict(func(node int) string { return textfmt.Clean(b.Nodes[node].Host, cluster.MaxHost) },
+	return p.verdict(func(node int) string { return textfmt.Clean(b.Nodes[node].Host, textfmt.MaxHostName) },
 		func(node, rail int) string { return b.portName(node, rails[rail]) }), nil
 }
 

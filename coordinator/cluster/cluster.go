@@ -28,6 +28,8 @@ type JoinOptions struct {
 	Waiting func(why error, timeout time.Duration) // optional; called once if no seed answers at first
 	// EverySeed is for workers that do not know each other. Join tries each once, and succeeds even if none answers.
 	EverySeed bool
+	// Listed, if not nil, are the only workers, and their order is the node order.
+	Listed []Listed
 
 	adjust func(*memberlist.Config) // for tests
 }
@@ -37,6 +39,7 @@ type Cluster struct {
 	gossip    *Gossip
 	id        *Identity
 	selection Selection
+	listed    []Listed
 }
 
 // Join joins a cluster as a member without ranks. It returns once a seed has answered, and stays joined until Close.
@@ -55,7 +58,7 @@ func Join(ctx context.Context, o JoinOptions) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{gossip: g, id: id, selection: o.Select}
+	c := &Cluster{gossip: g, id: id, selection: o.Select, listed: o.Listed}
 	join := g.Join
 	if o.EverySeed {
 		join = g.joinEach
@@ -132,11 +135,18 @@ func NewSelf(role, version string, seeds []string, bind netip.AddrPort, w AddrPr
 }
 
 // Members returns the coordinators and the selected workers, including those that recently left or died.
-func (c *Cluster) Members() []Member { return slices.DeleteFunc(c.gossip.Members(), c.isLeftOut) }
+func (c *Cluster) Members() []Member { return slices.DeleteFunc(c.allMembers(), c.isLeftOut) }
 
 // LeftOut returns the workers that are not selected.
 func (c *Cluster) LeftOut() []Member {
-	return slices.DeleteFunc(c.gossip.Members(), func(m Member) bool { return !c.isLeftOut(m) })
+	return slices.DeleteFunc(c.allMembers(), func(m Member) bool { return !c.isLeftOut(m) })
+}
+
+func (c *Cluster) allMembers() []Member {
+	if c.listed == nil {
+		return c.gossip.Members()
+	}
+	return asListed(c.gossip.Members(), c.listed)
 }
 
 func (c *Cluster) isLeftOut(m Member) bool { return m.Role != RoleRun && !c.selection.Selects(m) }

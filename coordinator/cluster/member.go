@@ -167,7 +167,7 @@ func decodeMember(id string, raw []byte) Member {
 	return m
 }
 
-// sortMembers sorts members into node order, which determines the rank numbers: workers first, then by host name in
+// sortMembers sorts members into the default node order, which determines the rank numbers: workers first, then by host name in
 // natural order (gpu2 before gpu10), then by address.
 func sortMembers(ms []Member) {
 	slices.SortFunc(ms, func(a, b Member) int {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"busbw/coordinator/cluster"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -105,7 +104,7 @@ func NodeName(nodes []Node, i int) string {
 	if i < 0 || i >= len(nodes) {
 		return fmt.Sprintf("node %d", i)
 	}
-	return fmt.Sprintf("node %d (%s)", i, textfmt.Clean(nodes[i].Host, cluster.MaxHost))
+	return fmt.Sprintf("node %d (%s)", i, textfmt.Clean(nodes[i].Host, textfmt.MaxHostName))
 }
 
 // activities describes commands in error messages.
@@ -153,7 +152,9 @@ func (f *Failure) Cause() string {
 	return b.String()
 }
 
-func (f *Failure) host(node int) string { return textfmt.Clean(f.Nodes[node].Host, cluster.MaxHost) }
+func (f *Failure) host(node int) string {
+	return textfmt.Clean(f.Nodes[node].Host, textfmt.MaxHostName)
+}
 
 // describeWitnesses names the nodes with the same error, and quotes the first different one, which may be the true cause: a
 // port that goes down can be noticed at its peer first. Consequences are left out.

@@ -147,12 +147,13 @@ func NoSuchWorkerError(names []string) error {
 		textfmt.Hostlist(names))
 }
 
-// choose returns the named workers, and the first others up to a total of Nodes. It prints those that it leaves out.
+// choose returns the named workers, and the first others by name up to a total of Nodes. It prints those that it leaves out.
 func (g *gatherer) choose(workers []cluster.Member) []cluster.Member {
 	if g.Nodes == 0 {
 		return workers
 	}
 	named, others := g.named.Split(workers)
+	slices.SortStableFunc(others, func(a, b cluster.Member) int { return textfmt.CompareNatural(a.Host, b.Host) })
 	surplus := others[min(len(others), max(0, g.Nodes-len(named))):]
 	if len(surplus) > 0 {
 		fmt.Fprintf(g.Errs, "busbw: note: --nodes %d leaves out %s: %s; choose with --nodelist or --exclude\n",

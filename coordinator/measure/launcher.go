@@ -48,6 +48,19 @@ func (l *launcher) reserve(ctx context.Context, members []cluster.Member) error 
 	return err
 }
 
+// resumeOrder puts the members into the order in which a run began, if they are its hosts.
+func (l *launcher) resumeOrder(hosts []string) {
+	if !slices.Equal(slices.Sorted(slices.Values(hosts)), slices.Sorted(slices.Values(hostNames(l.members)))) {
+		return
+	}
+	places := map[string]int{}
+	for i, host := range hosts {
+		places[host] = i
+	}
+	l.members = slices.SortedFunc(slices.Values(l.members), func(a, b cluster.Member) int { return places[a.Host] - places[b.Host] })
+	l.knownFor = l.members
+}
+
 // excuse keeps the time of a failure out of the default budget. The time-outs of a few nodes would cost all others their verdict.
 func (l *launcher) excuse(took time.Duration) {
 	if !l.isStrict {

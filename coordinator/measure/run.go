@@ -60,6 +60,9 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		if err := l.reserve(ctx, l.members); err != nil {
 			return err
 		}
+		if len(file.stored) > 0 {
+			l.resumeOrder(file.stored[0].Hosts)
+		}
 		o, err := l.followProfile(ctx, o, file)
 		if err != nil {
 			return err

@@ -81,6 +81,7 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 		if err := l.reserve(ctx, l.members); err != nil {
 			return err
 		}
+		l.resumeOrder(s.Manifest.Hosts)
 		s.launcher = l
 		if err := cmp.Or(s.adaptToNodes(ctx), ctx.Err()); err != nil {
 			return err

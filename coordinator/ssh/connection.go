@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -17,7 +18,11 @@ import (
 // sshArguments returns the command line that starts a shell on a host. ssh keeps the first value of an option, so those of the
 // user's command win.
 func sshArguments(command []string, h Host) []string {
-	return slices.Concat(command, []string{
+	var port []string
+	if h.Port > 0 {
+		port = []string{"-p", strconv.Itoa(h.Port)}
+	}
+	return slices.Concat(command, port, []string{
 		"-T", "-x", "-a",
 		"-o", "BatchMode=yes", "-o", "ConnectTimeout=10",
 		"-o", "ServerAliveInterval=15", "-o", "ServerAliveCountMax=8",

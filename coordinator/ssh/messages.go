@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"os"
 	"strings"
 
 	"busbw/coordinator/cluster"
@@ -33,6 +34,7 @@ type Ready struct {
 	API         netip.AddrPort      `json:"api"`
 	Fingerprint cluster.Fingerprint `json:"fingerprint"`
 	Machine     string              `json:"machine"`
+	HostName    string              `json:"host_name,omitempty"`
 }
 
 // A message is a line from a host: the marker, its kind and its text.
@@ -104,7 +106,9 @@ func (p *Parent) ReadOrder() (o Order, err error) {
 
 // Announce reports that the worker listens.
 func (p *Parent) Announce(self cluster.Member, gossip netip.AddrPort) {
-	text, _ := json.Marshal(Ready{Gossip: gossip, API: self.API, Fingerprint: self.Fingerprint, Machine: self.Machine}) // cannot fail
+	ready := Ready{Gossip: gossip, API: self.API, Fingerprint: self.Fingerprint, Machine: self.Machine}
+	ready.HostName, _ = os.Hostname() // optional
+	text, _ := json.Marshal(ready)    // cannot fail
 	fmt.Fprintf(p.out, "\n%s%s %s\n", marker, saysReady, text)
 }
 

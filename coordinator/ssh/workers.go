@@ -253,6 +253,13 @@ func (w *Workers) Seeds() []string {
 	return sliceutil.Map(w.running(), func(x *worker) string { return x.ready.Gossip.String() })
 }
 
+// Listed returns the workers that run, in the order of their hosts.
+func (w *Workers) Listed() []cluster.Listed {
+	return sliceutil.Map(w.running(), func(x *worker) cluster.Listed {
+		return cluster.Listed{Fingerprint: x.ready.Fingerprint, Name: x.Name}
+	})
+}
+
 // Failures returns the hosts without a worker.
 func (w *Workers) Failures() (all Failures) {
 	for _, x := range w.all {

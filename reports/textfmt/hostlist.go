@@ -12,13 +12,13 @@ import (
 
 // Limits of a host list.
 const (
-	maxHostlistNames = 1 << 16
-	maxHostName      = 255 // bytes, as in DNS
+	MaxHostlistNames = 1 << 16
+	MaxHostName      = 255 // bytes, as in DNS
 )
 
 const hostSeparators = ", \t\r\n"
 
-var errTooManyHosts = fmt.Errorf("more than %d names", maxHostlistNames)
+var errTooManyHosts = fmt.Errorf("more than %d names", MaxHostlistNames)
 
 // ParseHostlist expands a list in Slurm's notation, such as "rack[1-2]-gpu[08-11,15],login", and drops repeated names.
 // Commas and white space separate names. Numbers are padded to the width of the first of their range. A name in double
@@ -29,7 +29,7 @@ func ParseHostlist(list string) (names []string, err error) {
 			return sliceutil.Distinct(names), nil
 		}
 		var more []string
-		if more, list, err = nextHosts(list, maxHostlistNames-len(names)); err != nil {
+		if more, list, err = nextHosts(list, MaxHostlistNames-len(names)); err != nil {
 			return nil, err
 		}
 		names = append(names, more...)
@@ -44,8 +44,8 @@ func nextHosts(list string, room int) (names []string, rest string, err error) {
 	if list[0] == '"' {
 		quoted, _ := strconv.QuotedPrefix(list)
 		name, _ := strconv.Unquote(quoted)
-		if name == "" || len(name) > maxHostName {
-			return nil, "", fmt.Errorf("expected a name of 1 to %d bytes in double quotes", maxHostName)
+		if name == "" || len(name) > MaxHostName {
+			return nil, "", fmt.Errorf("expected a name of 1 to %d bytes in double quotes", MaxHostName)
 		}
 		return []string{name}, list[len(quoted):], nil
 	}
@@ -58,8 +58,8 @@ func nextHosts(list string, room int) (names []string, rest string, err error) {
 		longer := make([]string, 0, len(names)*len(parts))
 		for _, name := range names {
 			for _, part := range parts {
-				if len(name)+len(part) > maxHostName {
-					return nil, "", fmt.Errorf("a name is longer than %d bytes", maxHostName)
+				if len(name)+len(part) > MaxHostName {
+					return nil, "", fmt.Errorf("a name is longer than %d bytes", MaxHostName)
 				}
 				longer = append(longer, name+part)
 			}
@@ -103,7 +103,7 @@ func expandRanges(ranges string, room int) (numbers []string, err error) {
 		}
 		first, errFirst := strconv.ParseUint(from, 10, 63)
 		last, errLast := strconv.ParseUint(to, 10, 63)
-		if errFirst != nil || errLast != nil || first > last || len(from) > maxHostName {
+		if errFirst != nil || errLast != nil || first > last || len(from) > MaxHostName {
 			return nil, fmt.Errorf("%.40q is not a number or an ascending range such as 01-16", text)
 		}
 		if last-first >= uint64(room-len(numbers)) {
@@ -120,7 +120,7 @@ func expandRanges(ranges string, room int) (numbers []string, err error) {
 func HostlistArgument(names []string) string {
 	var plain, words []string
 	for _, name := range names {
-		if strings.ContainsAny(name, hostSeparators+`[]"/`) { // a flag takes a list with a slash for a file
+		if strings.ContainsAny(name, hostSeparators+`[]"/@:=`) { // to a flag, these mean a file, a user or slots
 			words = append(words, strconv.Quote(name))
 		} else {
 			plain = append(plain, name)
@@ -130,4 +130,24 @@ func HostlistArgument(names []string) string {
 		words = slices.Insert(words, 0, strings.ReplaceAll(Hostlist(plain), ", ", ","))
 	}
 	return strings.Join(words, ",")
+}
+
+// CompressInOrder returns the elements of a list that ParseHostlist expands to the names in their order. The names need no quotes.
+func CompressInOrder(names []string) (elements []string) {
+	if len(names) <= maxPlainNames {
+		return names
+	}
+	for len(names) > 0 {
+		family, first := familyOf(names[0])
+		numbers := []int{first}
+		for _, name := range names[1:] {
+			next, number := familyOf(name)
+			if next != family {
+				break
+			}
+			numbers = append(numbers, number)
+		}
+		elements, names = append(elements, family.format(numbers)), names[len(numbers):]
+	}
+	return elements
 }

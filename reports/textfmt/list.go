@@ -46,56 +46,67 @@ func Hostlist(names []string) string {
 	if len(names) <= maxPlainNames {
 		return strings.Join(names, ", ")
 	}
-	type family struct {
-		prefix, suffix string
-		digits         int // including leading zeros
-		numbers        []int
-	}
-	var all []*family
-	for _, n := range names {
-		short, _, _ := strings.Cut(n, ".")
-		end := strings.LastIndexAny(short, "0123456789") + 1
-		from := end
-		for from > 0 && end-from < 9 && n[from-1] >= '0' && n[from-1] <= '9' {
-			from--
+	var families []hostFamily
+	numbers := map[hostFamily][]int{}
+	for _, name := range names {
+		family, number := familyOf(name)
+		if numbers[family] == nil {
+			families = append(families, family)
 		}
-		f := family{prefix: n[:from], suffix: n[end:], digits: end - from}
-		k := slices.IndexFunc(all, func(o *family) bool { return o.prefix == f.prefix && o.suffix == f.suffix && o.digits == f.digits })
-		if k < 0 {
-			k = len(all)
-			all = append(all, &f)
-		}
-		if number, err := strconv.Atoi(n[from:end]); err == nil {
-			all[k].numbers = append(all[k].numbers, number)
-		}
+		numbers[family] = append(numbers[family], number)
 	}
 	var out []string
-	for _, f := range all {
-		slices.Sort(f.numbers)
-		var parts []string
-		for _, r := range Ranges(slices.Compact(f.numbers)) {
-			text := fmt.Sprintf("%0*d", f.digits, r.First)
-			if r.Last > r.First {
-				text += fmt.Sprintf("-%0*d", f.digits, r.Last)
-			}
-			parts = append(parts, text)
-		}
-		text := strings.Join(parts, ",")
-		if len(f.numbers) > 1 {
-			text = "[" + text + "]"
-		}
-		out = append(out, f.prefix+text+f.suffix)
+	for _, family := range families {
+		slices.Sort(numbers[family])
+		out = append(out, family.format(slices.Compact(numbers[family])))
 	}
 	return strings.Join(out, ",")
+}
+
+// A hostFamily is the names that differ only in the last number before their domain.
+type hostFamily struct {
+	prefix, suffix string
+	digits         int // including leading zeros; 0 for a name without a number
+}
+
+func familyOf(name string) (family hostFamily, number int) {
+	short, _, _ := strings.Cut(name, ".")
+	end := strings.LastIndexAny(short, "0123456789") + 1
+	from := end
+	for from > 0 && end-from < 9 && name[from-1] >= '0' && name[from-1] <= '9' {
+		from--
+	}
+	number, _ = strconv.Atoi(name[from:end]) // fails only without digits
+	return hostFamily{prefix: name[:from], suffix: name[end:], digits: end - from}, number
+}
+
+// format returns the names with these numbers, in their order.
+func (f hostFamily) format(numbers []int) string {
+	if f.digits == 0 {
+		return f.prefix + f.suffix
+	}
+	var parts []string
+	for _, r := range Ranges(numbers) {
+		text := fmt.Sprintf("%0*d", f.digits, r.First)
+		if r.Last > r.First {
+			text += fmt.Sprintf("-%0*d", f.digits, r.Last)
+		}
+		parts = append(parts, text)
+	}
+	text := strings.Join(parts, ",")
+	if len(numbers) > 1 {
+		text = "[" + text + "]"
+	}
+	return f.prefix + text + f.suffix
 }
 
 // Range is a run of consecutive numbers. It includes both ends.
 type Range struct{ First, Last int }
 
-// Ranges groups sorted numbers into runs of consecutive ones.
-func Ranges(sorted []int) []Range {
+// Ranges groups numbers into ascending runs of consecutive ones.
+func Ranges(numbers []int) []Range {
 	var out []Range
-	for _, n := range sorted {
+	for _, n := range numbers {
 		if i := len(out) - 1; i >= 0 && out[i].Last == n-1 {
 			out[i].Last = n
 			continue
