@@ -2,13 +2,11 @@ package fleet
 
 import (
 	"fmt"
-	"maps"
 
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A designPart is what a limit by design is about.
@@ -75,19 +73,6 @@ func (b builds) levelsOfLimitedParts(found []record.Finding) map[designPart]map[
 		}
 	}
 	return levels
-}
-
-// withoutLimitedMemlock withdraws the locked memory of nodes with a limit by design from the comparison of facts. A share of the
-// RAM differs by some kB between identical machines.
-func withoutLimitedMemlock(nodes []record.NodeFacts, found []record.Finding) []record.NodeFacts {
-	isLimited := nodesWith(found, func(f record.Finding) bool { return f.ID == findingid.Memlock && f.State == record.ByDesign })
-	return sliceutil.Map(nodes, func(n record.NodeFacts) record.NodeFacts {
-		if isLimited[n.Node] && n.Facts != nil {
-			n.Facts = maps.Clone(n.Facts)
-			n.Facts[memlockFact] = record.NotCompared
-		}
-		return n
-	})
 }
 
 // designLevel orders the findings about one part by what they show that it can do.

@@ -18,9 +18,9 @@ func TestCompareDesigns(t *testing.T) {
 		var facts []record.NodeFacts
 		for i, kind := range nodes {
 			f := record.Finding{ID: findingid.Memlock, Node: fmt.Sprint(i), Verdict: record.Pass}
-			own := map[string]string{"CPU": fmt.Sprint(kind == 'o'), memlockFact: "unlimited"}
+			own := map[string]string{"CPU": fmt.Sprint(kind == 'o')}
 			if kind == 'l' {
-				f.Verdict, f.State, own[memlockFact] = record.Warn, record.ByDesign, fmt.Sprint(16477036+i/2, " kB")
+				f.Verdict, f.State = record.Warn, record.ByDesign
 			}
 			found, facts = append(found, f), append(facts, record.LiveNode(f.Node, "", own))
 		}

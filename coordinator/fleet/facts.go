@@ -15,7 +15,6 @@ import (
 
 // Facts that have rules outside this file.
 const (
-	memlockFact    = "locked memory limit"
 	gpusFact       = "GPUs"
 	linkedGPUsFact = "GPUs with NVLink"
 )
@@ -43,7 +42,6 @@ func factRules() []factRule {
 		{"RDMA port rates", false, record.Fail, "check the cable of the slower port, and the speed of its switch port"},
 		{"subnet manager", false, record.Warn, "check that the nodes are on one fabric: ports in a subnet report the same subnet manager"},
 		{"RoCE GID row", false, record.Warn, "leave NCCL_IB_GID_INDEX unset: one index for all nodes cannot work"},
-		{memlockFact, false, record.Fail, "raise it where the worker is started (systemd: LimitMEMLOCK=infinity)"},
 		{"NCCL files", false, record.Warn, "make /etc/nccl.conf equal on all nodes, or remove it"},
 	}
 }
@@ -66,7 +64,6 @@ func differenceOf(fact string, by map[string][]string) *record.Difference {
 	case fact == record.RDMADevicesFact, fact == "RDMA driver", strings.HasPrefix(fact, "firmware of "),
 		strings.HasPrefix(fact, "board of "):
 		d.MaySlow, d.Class = true, record.NICs
-	case fact == memlockFact: // it makes tests fail
 	default:
 		d.MaySlow = fact == gpusFact || countedDevices(fact) == record.Device{}
 	}

@@ -65,7 +65,6 @@ func TestWhichDifferencesMaySlowANode(t *testing.T) {
 		{record.RDMADevicesFact, true, record.NICs},
 		{"firmware of MT4129", true, record.NICs},
 		{"RDMA ports active", false, ""},
-		{memlockFact, false, ""},
 	} {
 		nodes := []record.NodeFacts{{Node: "a", Facts: map[string]string{c.fact: "1"}}, {Node: "b", Facts: map[string]string{c.fact: "2"}}}
 		if d := compareFacts(nodes)[0].Difference; d.MaySlow != c.maySlow || d.Class != c.class {

@@ -43,7 +43,7 @@ func Judge(in Input) []record.Finding {
 	// The nodes against each other.
 	builds.compareDesigns(found)
 	found = comparePartitions(found)
-	differences := compareFacts(withoutLimitedMemlock(in.Nodes, in.Findings))
+	differences := compareFacts(in.Nodes)
 	differences = builds.failMissingGPUs(differences, in.Profile)
 	builds.excuseGPUs(differences)
 	differences = discountDownPorts(differences, found)

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"busbw/rdma"
@@ -18,7 +17,7 @@ import (
 )
 
 // facts returns the values that should be equal on all nodes, or unique in the case of host name and machine id. It
-// omits what the node does not have.
+// omits what the node does not have, and the limit of locked memory: a share of the RAM differs between identical machines.
 //
 // Workers of different releases are compared by these keys and values, so they must not be reworded.
 func (s *snapshot) facts() map[string]string {
@@ -37,7 +36,6 @@ func (s *snapshot) facts() map[string]string {
 	put("memory", wholeGiB(fieldValue(s.readFile("proc/meminfo"), "MemTotal")))
 	put("hugepages", fieldValue(s.readFile("proc/meminfo"), "HugePages_Total"))
 	put("IOMMU options", iommuOptions(s.readFile("proc/cmdline")))
-	put("locked memory limit", s.memlockFact())
 	put("CPU governor", cmp.Or(governorText(s.governors()), "the CPUs' frequency is not this kernel's to set"))
 	put("clock source", s.readValue("sys/devices/system/clocksource/clocksource0", "current_clocksource"))
 	put("host name", s.readValue("proc/sys/kernel", "hostname"))
@@ -55,24 +53,6 @@ func (s *snapshot) facts() map[string]string {
 	s.gpuFacts(putFor(record.GPUs))
 	s.rdmaFacts(putFor(record.NICs))
 	return out
-}
-
-// memlockFact returns the locked-memory limit and, if a low limit is harmless, the reason.
-func (s *snapshot) memlockFact() string {
-	limit, _ := s.memlockLimits()
-	n, err := strconv.ParseInt(limit, 10, 64)
-	if err != nil {
-		return limit
-	}
-	text, exempt := fmt.Sprintf("%d kB", n/1024), hasCapIPCLock(s.readFile("proc/self/status"))
-	switch {
-	case n >= judge.AmpleMemlock:
-	case exempt != nil && *exempt:
-		text += ", but this process may lock without limit (CAP_IPC_LOCK)"
-	case len(s.hcas) == 0:
-		text += "; no RDMA device here needs more"
-	}
-	return text
 }
 
 // ncclFact returns the settings in NCCL's configuration files.

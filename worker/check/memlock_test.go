@@ -1,6 +1,7 @@
 package check
 
 import (
+	"maps"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -28,6 +29,19 @@ func TestInheritedMemlock(t *testing.T) {
 		s := &snapshot{Node: &node.Node{Root: root}, hcas: make([]rdma.HCA, 1), opts: Options{InheritedMemlock: c.inherited}}
 		if f := checkMemlock(s)[0]; f.Verdict != c.verdict || strings.Contains(f.Remedy, "ulimit -l") != c.ulimit {
 			t.Errorf("%s, judged as %s: %s, want %s; remedy %q", c.limits, f.Got, f.Verdict, c.verdict, f.Remedy)
+		}
+	}
+}
+
+func TestAmpleMemlockDoesNotSetANodeApart(t *testing.T) {
+	withLimit := func(bytes string) *snapshot {
+		root := fstest.MapFS{"proc/self/limits": {Data: []byte("Max locked memory " + bytes + " " + bytes + " bytes\n")}}
+		return &snapshot{Node: &node.Node{Root: root}, hcas: make([]rdma.HCA, 1)}
+	}
+	for _, bytes := range []string{"68719476736", "270516461568", "270516465664"} {
+		s := withLimit(bytes)
+		if verdict := checkMemlock(s)[0].Verdict; verdict != record.Pass || !maps.Equal(s.facts(), withLimit("unlimited").facts()) {
+			t.Errorf("%s bytes: %s, with the facts %v", bytes, verdict, s.facts())
 		}
 	}
 }
