@@ -44,6 +44,7 @@ type burnedGPU struct {
 	rates        rateHistory
 
 	throttle, temperature, clock checkTally
+	throttleIfSlow               checkTally // replaces throttle if the compute rate is low
 }
 
 // Add records a reading.
@@ -69,6 +70,14 @@ func (l *BurnLog) Add(r BurnReading) {
 
 // Findings returns two findings for each GPU: whether its results were right, and whether it kept up its rate.
 func (l *BurnLog) Findings() (out []record.Finding) {
+	for i, rate := range l.rateFindings() {
+		out = append(out, l.gpus[i].resultFinding(), rate)
+	}
+	return out
+}
+
+// rateFindings returns one finding for each of l.gpus.
+func (l *BurnLog) rateFindings() (out []record.Finding) {
 	rates := map[string][]float64{}
 	for _, g := range l.gpus {
 		if sustained := g.rates.sustained(); sustained > 0 {
@@ -83,7 +92,7 @@ func (l *BurnLog) Findings() (out []record.Finding) {
 		rate := g.rateFinding(typical[g.first.Kind], len(rates[g.first.Kind]))
 		g.judgeFall(&rate)
 		g.judgeDips(&rate)
-		out = append(out, g.resultFinding(), rate)
+		out = append(out, rate)
 	}
 	return out
 }
@@ -157,7 +166,7 @@ func (g *burnedGPU) judgeFall(f *record.Finding) {
 		return
 	}
 	warnOfOwnRate(f, g.rates.sustained(), g.rates.early(), "early")
-	if g.throttle.hasLastingFailure() {
+	if g.throttleIfSlow.hasLastingFailure() {
 		f.Verdict = record.Fail
 	}
 }

@@ -39,6 +39,10 @@ func (l *BurnLog) AddCheck(f record.Finding, after time.Duration) {
 	case g == nil:
 	case f.ID == findingid.GPUThrottle:
 		g.throttle.add(f, after)
+		if f.State == record.ThermalSlowdown {
+			f.Verdict, f.State, f.Got = record.Fail, "", f.Got+", with a low compute rate"
+		}
+		g.throttleIfSlow.add(f, after)
 	case f.ID == findingid.GPUTemperature:
 		f.Measured.AtMost = true
 		g.temperature.add(f, after)
@@ -114,9 +118,14 @@ func (l *BurnLog) UpdateChecks(earlier []record.Finding) []record.Finding {
 	type check struct{ node, card, id string }
 	var added []record.Finding
 	verdicts, isLoaded := map[check]record.Verdict{}, map[string]bool{}
-	for _, g := range l.gpus {
+	for i, rate := range l.rateFindings() {
+		g := l.gpus[i]
+		throttle := &g.throttle
+		if rate.Verdict == record.Fail {
+			throttle = &g.throttleIfSlow
+		}
 		isLoaded[g.first.Node] = true
-		for _, t := range []*checkTally{&g.throttle, &g.temperature, &g.clock} {
+		for _, t := range []*checkTally{throttle, &g.temperature, &g.clock} {
 			if t.readings > 0 {
 				f := t.finding()
 				added, verdicts[check{f.Node, f.Device.Card(), f.ID}] = append(added, f), f.Verdict

@@ -11,8 +11,9 @@ import (
 
 func TestThrottlingAndRateUnderLoad(t *testing.T) {
 	quiet, hot, atTarget := strings.Repeat(".", 16), strings.Repeat("F", 16), strings.Repeat("t", 16)
+	warm := strings.Repeat("w", 16)
 	for _, c := range []struct {
-		rule, readings string  // F fails, and t is the temperature target
+		rule, readings string  // F fails, w is a thermal slowdown that warns, and t is the temperature target
 		seconds        int     // between readings
 		later, peer    float64 // the rate after two readings of 100, and that of a second GPU
 		want           string  // throttling and rate
@@ -30,6 +31,13 @@ func TestThrottlingAndRateUnderLoad(t *testing.T) {
 		{"a quarter", "F...F...", 5, 100, 0, "fail pass"},
 		{"less", "F...F....", 5, 100, 0, "warn pass"},
 		{"one of two", "F.", 5, 100, 0, "warn pass"},
+		{"heat at full speed", warm, 5, 99, 100, "warn pass"},
+		{"heat and lost boost", warm, 5, 85.1, 0, "warn pass"},
+		{"heat and a clear fall", warm, 5, 84.9, 0, "fail fail"},
+		{"heat, and its peer is as slow", warm, 5, 80, 80, "fail fail"},
+		{"heat, and its peer is faster", warm, 5, 89, 100, "fail fail"},
+		{"a moment of heat", "w" + quiet, 5, 50, 0, "warn warn"},
+		{"a moment of failure in that heat", "F" + warm, 5, 100, 0, "warn pass"},
 		{"alone at its target", atTarget, 5, 50, 0, "warn warn"},
 		{"the warmer of two cards", atTarget, 5, 75.1, 100, "warn warn"},
 		{"too slow for that", atTarget, 5, 74.9, 100, "warn fail"},
@@ -46,6 +54,8 @@ func TestThrottlingAndRateUnderLoad(t *testing.T) {
 			switch reading {
 			case 'F':
 				f.Verdict = record.Fail
+			case 'w':
+				f.Verdict, f.State = record.Warn, record.ThermalSlowdown
 			case 't':
 				f.Verdict, f.State = record.Warn, record.AtTemperatureTarget
 			}

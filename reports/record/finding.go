@@ -81,6 +81,12 @@ const CUDAUnavailable = "cuda-unavailable"
 // AtTemperatureTarget is the State of a warning about a desktop card that lowers its clock to hold its temperature.
 const AtTemperatureTarget = "temperature-target"
 
+// ThermalSlowdown is the State of a warning that the driver lowers a GPU's clock for heat. With a low compute rate, it fails.
+const ThermalSlowdown = "thermal-slowdown"
+
+// NeedsRoot is the State of a check that a live node could not make, because only root may read its input.
+const NeedsRoot = "needs-root"
+
 // RDMADevicesFact is the fact that counts the RDMA devices of a node by model.
 const RDMADevicesFact = "RDMA devices"
 

@@ -173,13 +173,8 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 				}
 			}
 		}
-		switch {
-		case hasHardwareSlowdown(g) || !slices.Contains(g.Throttle, record.ThrottleHeat):
-		case isCoolAndIdle(g):
-			deferToLoad(&f, fmt.Sprintf("but the GPU is idle at %d °C", *g.TemperatureC))
-		case mayHoldItsTarget(g):
-			f.Verdict, f.State, f.Got = record.Warn, record.AtTemperatureTarget, f.Got+", by which a desktop card holds its temperature target"
-			f.Remedy = "for its full speed, give the card more air or raise its fan speed"
+		if slices.Contains(g.Throttle, record.ThrottleHeat) && !hasHardwareSlowdown(g) {
+			judgeThermalSlowdown(&f, g)
 		}
 		if g.Throttle == nil {
 			f.Verdict, f.Got = record.Unknown, "throttle reasons are not reported"
@@ -250,10 +245,35 @@ func isCoolAndIdle(g record.GPU) bool {
 // maxTargetTempC is busbw's own. By nvidia-smi -q, desktop cards have targets of 83 or 84 °C, and may operate up to 88 to 93 °C.
 const maxTargetTempC = 90
 
-// mayHoldItsTarget reports whether a GPU lowers its clock by design, to keep its fans quiet. A hotter card fails to hold it.
-func mayHoldItsTarget(g record.GPU) bool {
-	isNearTarget := g.TemperatureC == nil || *g.TemperatureC <= maxTargetTempC
-	return hardware.GPUOf(g.Name).Has(hardware.Desktop) && isNearTarget && !hasCollapsedClock(g)
+// judgeThermalSlowdown turns the failure for "SW thermal slowdown" into a warning, unless the temperature or the clock confirms it.
+// The flag may cost only one step of the clock, and DCGM's health watch only warns of it.
+func judgeThermalSlowdown(f *record.Finding, g record.GPU) {
+	isDesktop := hardware.GPUOf(g.Name).Has(hardware.Desktop)
+	mayRunSlowly := isDesktop || slices.Contains(g.Throttle, record.ThrottlePowerCap)
+	wantClock := func(share float64) {
+		f.Got += fmt.Sprintf(" at %d of %d MHz", *g.ClockMHz, *g.ClockMaxMHz)
+		f.Want = fmt.Sprintf("at least %.0f %% of the maximum clock", 100*share)
+	}
+	switch {
+	case g.TemperatureC != nil && *g.TemperatureC > maxTargetTempC:
+		f.Got, f.Want = fmt.Sprintf("%s at %d °C", f.Got, *g.TemperatureC), fmt.Sprintf("at most %d °C", maxTargetTempC)
+	case isCoolAndIdle(g):
+		deferToLoad(f, fmt.Sprintf("but the GPU is idle at %d °C", *g.TemperatureC))
+	case hasLowClock(g) && !mayRunSlowly:
+		wantClock(minClockShare)
+	case hasCollapsedClock(g):
+		wantClock(collapsedClockShare)
+	case isDesktop:
+		f.Verdict, f.State, f.Got = record.Warn, record.AtTemperatureTarget, f.Got+", by which a desktop card holds its temperature target"
+		f.Remedy = "for its full speed, give the card more air or raise its fan speed"
+	default:
+		f.Verdict, f.State = record.Warn, record.ThermalSlowdown
+		f.Remedy = "check this GPU's cooling: fans, filters, coolant and inlet temperature"
+	}
+}
+
+func hasLowClock(g record.GPU) bool {
+	return isBusy(g) && g.ClockMHz != nil && g.ClockMaxMHz != nil && float64(*g.ClockMHz) < minClockShare*float64(*g.ClockMaxMHz)
 }
 
 // deferToLoad turns the failure of an idle GPU into a warning.
@@ -336,7 +356,7 @@ func clockFindings(g record.GPU, from Origin, node string) []record.Finding {
 		f.Verdict, f.Got = record.NA, f.Got+"; not judged, because the utilization is unknown"
 	case !isBusy(g):
 		f.Verdict, f.Got = record.NA, f.Got+"; not judged, because the GPU is not busy"
-	case float64(*g.ClockMHz) < minClockShare*float64(*g.ClockMaxMHz):
+	case hasLowClock(g):
 		f.Verdict = record.Warn
 		f.Want = fmt.Sprintf("at least %.0f %% of its maximum while it is %d %% busy", 100*minClockShare, *g.UtilisationPct)
 		f.Remedy = "find the cause with nvidia-smi -q -d CLOCK,PERFORMANCE,POWER; remove a clock limit with nvidia-smi -rgc"

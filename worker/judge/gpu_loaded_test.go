@@ -50,7 +50,11 @@ func TestGPUUnderLoad(t *testing.T) {
 		{server, 85, 1499, "", "pass warn warn"},
 		{server, 70, 900, record.ThrottlePowerCap, "pass pass pass"},
 		{server, 55, 900, record.ThrottlePowerCap + " " + record.ThrottlePowerBrake, "fail pass pass"},
-		{server, 84, 1800, record.ThrottleHeat, "fail pass pass"},
+		{server, 90, 1500, record.ThrottleHeat, "warn pass warn"},
+		{server, 91, 2000, record.ThrottleHeat, "fail pass warn"},
+		{server, 55, 1499, record.ThrottleHeat, "fail warn pass"},
+		{server, 84, 500, record.ThrottleHeat + " " + record.ThrottlePowerCap, "warn pass pass"},
+		{server, 84, 499, record.ThrottleHeat + " " + record.ThrottlePowerCap, "fail warn pass"},
 		{desktop, 84, 1800, record.ThrottleHeat, "warn pass pass"},
 		{desktop, 90, 1800, record.ThrottleHeat, "warn pass warn"},
 		{desktop, 84, 500, record.ThrottleHeat, "warn warn pass"},
@@ -66,8 +70,8 @@ func TestGPUUnderLoad(t *testing.T) {
 			got = append(got, string(f.Verdict))
 		}
 		hasValues := found[1].Measured.Value == float64(c.mhz) && found[2].Measured.Value == float64(c.celsius)
-		isAtTarget := found[0].State == record.AtTemperatureTarget
-		if strings.Join(got, " ") != c.want || !hasValues || isAtTarget != (found[0].Verdict == record.Warn) {
+		hasState := found[0].State == map[string]string{desktop: record.AtTemperatureTarget, server: record.ThermalSlowdown}[c.name]
+		if strings.Join(got, " ") != c.want || !hasValues || hasState != (found[0].Verdict == record.Warn) {
 			t.Errorf("%+v: %+v", c, found)
 		}
 	}

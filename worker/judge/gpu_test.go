@@ -216,7 +216,7 @@ func TestThrottleReasonsAndProcesses(t *testing.T) {
 		{"policies of the board", by(record.ThrottleBoard, record.ThrottleReliability), "pass"},
 		{"none", by(), "pass"},
 		{"normal ones", by("gpu_idle", "sw_power_cap"), "pass"},
-		{"heat", by("sw_thermal_slowdown"), "fail: sw_thermal_slowdown, cooling"},
+		{"heat", by("sw_thermal_slowdown"), "warn: sw_thermal_slowdown, cooling"},
 		{"more heat", by("hw_thermal_slowdown"), "fail"},
 		{"the power brake", by("hw_power_brake_slowdown"), "fail"},
 		{"a clock limit", by("applications_clocks_setting"), "warn: applications_clocks_setting, -rgc"},
@@ -260,8 +260,9 @@ func TestSlowdownsOfAnIdleGPU(t *testing.T) {
 	const heat, bare = record.ThrottleHeat, record.ThrottleHardware
 	checkRules(t, "gpu-throttle", []ruleCase{
 		{"cool and idle", live(gpu(49, 59, heat)), "warn: 59 °C, busy, cooling"},
-		{"warm", live(gpu(0, 60, heat)), "fail"},
-		{"busy", live(gpu(50, 30, heat)), "fail"},
+		{"warm", live(gpu(0, 60, heat)), "warn: !idle"},
+		{"hot", live(gpu(0, 91, heat)), "fail: 91, 90"},
+		{"busy", live(gpu(50, 30, heat)), "warn: !idle"},
 		{"with the power brake", live(gpu(0, 30, heat, record.ThrottlePowerBrake)), "fail"},
 		{"with the hardware's protection", live(gpu(0, 30, heat, record.ThrottleHardwareHeat)), "fail"},
 		{"with a hardware slowdown", live(gpu(0, 30, heat, bare)), "fail"},
