@@ -61,7 +61,7 @@ test-no-namespaces: needs-test ## ci-user where user namespaces are denied, and 
 	.ci/fakenode/run --deny-namespaces make test
 
 # Each part also runs alone. PARTS=… selects some, with the same table at the end.
-PARTS := race nocgo test-no-namespaces test-histories-more faults test-ssh-outages test-releases \
+PARTS := race nocgo test-no-namespaces test-histories-more test-deliveries faults test-ssh-outages test-releases \
   test-large-watch test-large-soak test-large-accept \
   test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept test-defaults-data rdma-budget \
   test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
@@ -321,11 +321,12 @@ SEEDS ?= 10000
 test-histories: ## the rules for verdicts, on SEEDS random histories of each command
 	go test -count=1 -vet=off -timeout 0 -cpu 1 -run '^TestHistoriesOf' ./coordinator/measure -first-seed $(FIRST_SEED) -seeds $(SEEDS)
 
-.PHONY: test-unsteady
-TRIALS ?= 200
-test-unsteady: ## how often simulated acceptances name an unsteady port, or fail a healthy node; ROWS=burst/4 selects
-	GOGC=400 go test -count=1 -vet=off -timeout 0 -cpu 1 -v -run '^TestUnsteadyRates$$/$(ROWS)' ./coordinator/measure \
-	  -first-seed $(FIRST_SEED) -seeds $(TRIALS)
+# ROWS=burst selects rows. DELIVERIES replaces the number in each, and 1 also prints its screen.
+.PHONY: test-deliveries
+DELIVERIES ?= 0
+test-deliveries: ## the verdicts on random simulated deliveries with known faults (FIRST_SEED, ROWS)
+	GOGC=400 go test -count=1 -vet=off -timeout 0 -cpu 1 -v -run '^TestTableOfDeliveries$$/^($(ROWS))' ./coordinator/measure \
+	  -deliveries -first-seed $(FIRST_SEED) -seeds $(DELIVERIES)
 
 test-histories-more: ## 400 histories of each command after those of CI
 	$(MAKE) test-histories FIRST_SEED=61 SEEDS=400

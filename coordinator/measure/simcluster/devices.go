@@ -61,7 +61,7 @@ func (c *Cluster) FullTopology(host string) record.Topology {
 	t := record.Topology{Node: host}
 	for i := range c.Ranks {
 		down := slices.ContainsFunc(c.DownPorts, func(p Port) bool { return Host(p.Node) == host && p.Rail == i })
-		nic := record.NIC{Name: NIC(i).Name, RDMA: true, PCI: NIC(i).PCI, Up: new(!down), Layer: "InfiniBand"}
+		nic := record.NIC{Name: NIC(i).Name, RDMA: true, PCI: NIC(i).PCI, Up: new(!down), Layer: c.linkLayer()}
 		if !down {
 			nic.Gbps = new(400.0)
 		}
@@ -103,6 +103,9 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 		}
 		t := launch.DeviceTest{Test: launch.NICLoopback, Device: portName(rail), Kind: "MT4129", Memory: record.MemoryHost}
 		t.Devices = []record.Device{NIC(rail)}
+		if c.site != nil { // the profile's limit for loopback needs it
+			t.LineGBps = new(50.0)
+		}
 		add(t, b.Bytes, rate*(1-c.inHost[Port{node, rail}]))
 		if rail < gpus {
 			t.Memory, t.Devices = "cuda", []record.Device{NIC(rail), GPU(rail)}

@@ -128,10 +128,15 @@ func (s *session) gpuTime(group []int, groups int) float64 {
 	if s.current.NCCL != nil {
 		rate = s.limitByNetwork(rate, nodes, groups)
 	}
+	return (caseLatency + s.busBytes(group)/rate/1e9) * noise(group, 0.004)
+}
+
+// busBytes returns the bytes that each rank of a group sends in the current case.
+func (s *session) busBytes(group []int) float64 {
 	n := float64(len(group))
 	bytes := s.bytes() * (n - 1) / n
 	if s.current.Op == "all_reduce" {
 		bytes *= 2
 	}
-	return (20e-6 + bytes/rate/1e9) * noise(group, 0.004)
+	return bytes
 }

@@ -2,6 +2,8 @@
 //
 // No data moves: each command sleeps for as long as it takes on HGX nodes and returns computed times. Use it inside
 // a testing/synctest bubble, where minutes of such sleep cost nothing.
+//
+// A test sets the rates of a [Cluster] itself, or starts a [Delivery], whose [Network] decides them.
 package simcluster
 
 import (
@@ -18,6 +20,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // LineRate is the payload bandwidth of a healthy port, in GB/s.
@@ -100,6 +103,7 @@ type Cluster struct {
 	background Background
 	inHost     map[Port]float64 // the fraction of its loopback rate that a healthy port loses in host memory
 	history    *timeline        // nil: nothing happens; see History.Start
+	site       *site            // nil unless the cluster is from Delivery.Start
 
 	Commands map[string]int // number of commands sent, by kind
 	Launches []launch.Spec  // launches that started
@@ -274,6 +278,7 @@ type session struct {
 	rankTime map[int]float64 // seconds of that case by rank; absent for idle ranks
 	slowest  float64
 	streams  streamState
+	traffic  traffic
 	checked  time.Duration // the events until then have not ended the launch
 	failure  error         // that has ended it
 	began    time.Time
@@ -324,6 +329,7 @@ func (s *session) Do(ctx context.Context, kind string, body func(int) any, timeo
 			return nil, s.failure
 		}
 	}
+	s.followCommand(kind)
 	var replies []json.RawMessage
 	var longest time.Duration
 	for i, node := range s.nodes {
@@ -390,7 +396,7 @@ func (s *session) open(i int) launch.OpenReply {
 	for r := range rails {
 		own := s.portOf(i*s.cluster.Ranks + r)
 		used := s.cluster.substitute(own).Rail
-		rails[r] = launch.Rail{Name: portName(used), Address: "LID 1", Layer: "InfiniBand", MTU: 4096, LineGBps: new(50.0)}
+		rails[r] = launch.Rail{Name: portName(used), Address: "LID 1", Layer: s.cluster.linkLayer(), MTU: 4096, LineGBps: new(50.0)}
 		if used != own.Rail {
 			rails[r].Replaces = portName(own.Rail)
 		}
@@ -429,17 +435,26 @@ func (s *session) setCase(b launch.CaseBody) error {
 	s.noteGroups(groups)
 	s.rankTime = map[int]float64{}
 	s.slowest = 0
-	for _, g := range groups {
-		t := s.collectiveTime(g)
-		if s.inGPUs(g) {
-			t = s.gpuTime(g, len(groups))
-		}
+	for i, t := range s.groupTimes(groups) {
 		s.slowest = max(s.slowest, t)
-		for _, rank := range g {
+		for _, rank := range groups[i] {
 			s.rankTime[rank] = t
 		}
 	}
 	return nil
+}
+
+// groupTimes returns the seconds of the current case in each group.
+func (s *session) groupTimes(groups [][]int) []float64 {
+	if s.cluster.site != nil {
+		return s.timesOnNetwork(groups)
+	}
+	return sliceutil.Map(groups, func(g []int) float64 {
+		if s.inGPUs(g) {
+			return s.gpuTime(g, len(groups))
+		}
+		return s.collectiveTime(g)
+	})
 }
 
 // portOf returns the port of a rank of the launch.

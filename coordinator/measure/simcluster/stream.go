@@ -51,7 +51,11 @@ func (s *session) answerStream(kind string, body func(int) any, i int) (reply an
 		return struct{}{}, duration(s.streams.tests[i].Seconds), true
 	case launch.KindStreamStop:
 		for rail, role := range s.streams.tests[i].Roles {
-			if role == launch.StreamClient {
+			switch {
+			case role != launch.StreamClient:
+			case s.cluster.site != nil:
+				outcomes.Ends[rail] = s.streamOnNetwork(i, rail)
+			default:
 				t := s.streamTime(i, rail)
 				outcomes.Ends[rail] = launch.StreamOutcome{Median: t, Seconds: slices.Repeat([]float64{t}, 8), Warmup: 21}
 			}
