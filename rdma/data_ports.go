@@ -34,6 +34,7 @@ type NodePorts struct {
 	Named    []Rail   // those of Data that NCCL_IB_HCA names in full
 	Other    []Rail   // storage, management and unused ports
 	Guessed  []Rail   // those of Other that are left out only for their rate or their address
+	Rivals   []Rail   // those of Other that NCCL may use all the same
 	Missing  []string // devices and ports that NCCL_IB_HCA names in full, but the node lacks
 }
 
@@ -78,6 +79,8 @@ func DataPorts(hcas []HCA, gpus []Place, list ncclenv.HCAList) (n NodePorts) {
 	if len(n.Named) < len(n.Data) {
 		n.Guessed = keep(guessed, func(r Rail) bool { return isSelected(r) && !n.Has(r) })
 	}
+	ofOtherPods := keep(own, func(r Rail) bool { return r.HCA.Withheld }) // they serve the GPUs that this process lacks
+	n.Rivals = rivalPorts(slices.Concat(n.Data, ofOtherPods), keep(n.Other, isSelected), gpus)
 	n.Missing = missingPorts(all, list)
 	return n
 }

@@ -44,7 +44,7 @@ func (s *snapshot) withoutOtherPorts(log string) string {
 	return strings.Join(lines, "")
 }
 
-// checkOtherPorts names the ports that no other check sees, and warns if one of them may be a data port.
+// checkOtherPorts names the ports that no other check sees, and warns if one of them may be a data port, or used as one.
 func checkOtherPorts(s *snapshot) []record.Finding {
 	if len(s.sorted.Other) == 0 {
 		return nil
@@ -57,7 +57,20 @@ func checkOtherPorts(s *snapshot) []record.Finding {
 		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.CheckedHCA), "not set"))
 		out = append(out, f)
 	}
+	if len(s.sorted.Rivals) > 0 && cmp.Or(s.ncclValue(ncclenv.CheckedIBDisable), "0") == "0" {
+		out = append(out, s.rivalFinding())
+	}
 	return out
+}
+
+// rivalFinding warns of ports that carry NCCL's data untested.
+func (s *snapshot) rivalFinding() record.Finding {
+	value := s.ncclValue(ncclenv.CheckedHCA)
+	current, _ := ncclenv.ParseHCAList(value) // see portListFindings
+	got, remedy := s.sorted.RivalWarning(current)
+	f := newFinding(findingid.OtherPorts, "NCCL's ports", record.Warn, got)
+	f.Want, f.Remedy, f.Evidence = "only data ports", remedy, evidence(ncclenv.HCAName, cmp.Or(value, "not set"))
+	return f
 }
 
 // portListFindings fails an NCCL_IB_HCA that a node with RDMA devices cannot follow. It may name the devices of other pods.

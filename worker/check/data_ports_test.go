@@ -147,7 +147,7 @@ func TestKernelLogOfOtherPorts(t *testing.T) {
 func TestAGuessAboutDataPortsWarns(t *testing.T) {
 	expect := func(name string, b *board, list, leftOut string) {
 		t.Helper()
-		got := slices.DeleteFunc(checkOtherPorts(takeSnapshot(b.node(t), withHCA(list))), func(f record.Finding) bool { return f.Verdict != record.Warn })
+		got := slices.DeleteFunc(checkOtherPorts(takeSnapshot(b.node(t), withHCA(list))), func(f record.Finding) bool { return f.Verdict != record.Warn || f.Subject != "data ports" })
 		isNamed := len(got) == 1 && strings.Contains(got[0].Got, leftOut) && strings.Contains(got[0].Remedy, "NCCL_IB_HCA")
 		if leftOut == "" && len(got) > 0 || leftOut != "" && !isNamed {
 			t.Errorf("%s: %+v, want %q", name, got, leftOut)
@@ -258,6 +258,20 @@ func TestGPUDirectByDesign(t *testing.T) {
 		b.put("%s/0000:01:00.0/current_link_width: 1", b.root(0))
 		if got := flagged(t, b, o); (got == nil) != (want == record.NA) {
 			t.Errorf("%s with one lane: %q", name, got)
+		}
+	}
+}
+
+func TestStorageAdapterThatNCCLMayUse(t *testing.T) {
+	b := h100Board()
+	b.nic(b.down(2, 5), "0000:28:00.0", "mlx5_8", 400)
+	b.put("%s/0000:28:00.0/infiniband/mlx5_8/ports/1/link_layer: Ethernet", b.down(2, 5))
+	for setting, want := range map[string]bool{"NCCL_IB_DISABLE=0": true, "NCCL_IB_DISABLE=1": false, "NCCL_IB_HCA=^=mlx5_8": false} {
+		name, value, _ := strings.Cut(setting, "=")
+		found := Run(t.Context(), b.node(t), Options{Settings: map[string]string{name: value}})
+		i := slices.IndexFunc(found, func(f record.Finding) bool { return f.ID == findingid.OtherPorts && f.Verdict == record.Warn })
+		if (i >= 0) != want || want && !strings.Contains(found[i].Remedy, "NCCL_IB_HCA='^=mlx5_8'") {
+			t.Errorf("%s: warning at %d, want one with the value: %t", setting, i, want)
 		}
 	}
 }
