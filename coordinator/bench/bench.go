@@ -25,7 +25,7 @@ type commander interface {
 // Bench measures a request on one launch. Its fields become valid in this order:
 //   - the caller sets the exported ones.
 //   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory, and
-//     ncclWire, ncclHow and ncclLine. Survey sets only session, and nothing can be measured after it.
+//     bootstrap, ncclWire, ncclHow and ncclLine. Survey sets only session, and nothing can be measured after it.
 //   - each case sets turnOf, byNode and ncclSockets, and adds to proved and connected. The first also sets addrsSent and inventoried.
 //   - a case on NCCL sets ncclKey, ncclIDs and ncclNotes. Its IDs hold until the groups change.
 //
@@ -70,6 +70,7 @@ type Bench struct {
 	ncclWire      float64     // Machine.Wire for NCCL; 0: unknown
 	ncclHow       string      // Machine.WireHow for NCCL
 
+	bootstrap   bootstrap
 	byNode      []map[string]string // see EffectiveByNode
 	ncclLine    record.LineRate     // Machine.Line for NCCL
 	ncclSockets launch.Interfaces   // of the slowest node in the last case; zero if any node's rate is unknown
@@ -93,7 +94,7 @@ func (b *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 	if err != nil {
 		return nil, err
 	}
-	b.opened, b.quota = replies, newQuotaNotes(b.Nodes, replies)
+	b.opened, b.quota, b.bootstrap = replies, newQuotaNotes(b.Nodes, replies), newBootstrap(replies)
 	for i, r := range replies {
 		b.addrs, b.machines = append(b.addrs, cmp.Or(strings.Join(r.Addrs, ","), r.Addr)), append(b.machines, r.Machine)
 		b.network = mergeEffective(b.network, socketSettings(r))

@@ -26,6 +26,7 @@ func (b *Bench) collectCounters(ctx context.Context, of Case, res *record.Result
 	b.noteDataDirect(res)
 	if res.OnNCCL() {
 		b.compareNCCLPaths(res, replies)
+		b.noteGivenInterface(res, replies)
 	}
 	byName := map[string]*record.Counter{}
 	var names []string

@@ -19,7 +19,10 @@ import (
 // Measure runs one case. If a node refuses the case or validation fails, the Result records that. An error means
 // that the launch is over.
 func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err error) {
-	defer func() { res.Ended, res.Inventory = time.Now().UTC(), b.takeInventory() }()
+	defer func() {
+		res.Ended, res.Inventory = time.Now().UTC(), b.takeInventory()
+		err = b.explainUnreached(c, err)
+	}()
 	b.byNode = nil
 	c, err = b.resolveAuto(ctx, b.withRails(c))
 	res = b.NewResult(c)

@@ -39,7 +39,11 @@ func (b *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {
 	if b.ncclKey == key {
 		return b.ncclIDs, nil
 	}
-	replies, err := ask[launch.NCCLReply](ctx, b, launch.KindNCCL, func(int) any { return launch.NCCLBody{Groups: c.groups} }, commandGrace)
+	if err := b.tryBootstrap(ctx, c); err != nil {
+		return nil, err
+	}
+	replies, err := ask[launch.NCCLReply](ctx, b, launch.KindNCCL,
+		func(node int) any { return launch.NCCLBody{Groups: c.groups, Iface: b.bootstrap.given(node)} }, commandGrace)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +110,15 @@ func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 	b.ncclWire, b.ncclHow = least*float64(len(nodes)), how
 	rates := lineRates(nodes, likelyPortsOfNCCL, maxMTU)
 	b.ncclLine = lowestRate(rates)
-	return []string{"NIC line rate for NCCL: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, allowed, maxMTU))}
+	line := "NIC line rate for NCCL: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, allowed, maxMTU))
+	return append([]string{line}, b.deviceLines("warning on", nodes, describeRivals)...)
+}
+
+func describeRivals(n *launch.OpenReply) string {
+	if !n.Bootstrap.OnRDMA {
+		return ""
+	}
+	return n.RDMA.Rivals
 }
 
 // slowestSockets returns the interfaces of NCCL's sockets on the node where their rate is lowest. In a pair test only

@@ -11,6 +11,7 @@ import (
 type Interface struct {
 	Name    string
 	Up      bool
+	Running bool   // up, and with a carrier
 	Kind    string // "loopback", "physical", "bridge", "tunnel", "bond", "vlan" or "virtual"
 	Ports   []string
 	Default bool // has a default route

@@ -28,7 +28,7 @@ func Interfaces() ([]Interface, error) {
 	routes := defaultRoutes(root)
 	var out []Interface
 	for _, i := range ifs {
-		x := Interface{Name: i.Name, Up: i.Flags&net.FlagUp != 0, Default: routes[i.Name]}
+		x := Interface{Name: i.Name, Up: i.Flags&net.FlagUp != 0, Running: i.Flags&net.FlagRunning != 0, Default: routes[i.Name]}
 		x.Kind, x.Ports = ifaceKind(root, i.Name)
 		if i.Flags&net.FlagLoopback != 0 {
 			x.Kind = "loopback"

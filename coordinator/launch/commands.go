@@ -62,6 +62,8 @@ type OpenReply struct {
 	Files           []settings.FileSetting `json:"files,omitempty"` // settings from the node's nccl.conf files
 	GPUs            GPUs                   `json:"gpus"`            // if requested
 
+	Bootstrap Bootstrap `json:"bootstrap,omitzero"` // only for the nccl engine
+
 	// Libraries holds, with Spec.Diagnose, the file names of the drivers' libraries: "libibverbs.so.1.14.50.0".
 	Libraries []string `json:"libraries,omitempty"`
 }
@@ -337,6 +339,8 @@ type RDMA struct {
 	Aside []string `json:"aside,omitempty"` // active ports that are not for data
 	Notes []string `json:"notes,omitempty"` // hidden ports, and settings with no effect or an unexpected one
 	Idle  []string `json:"idle,omitempty"`  // data ports that no rank uses
+	// Rivals warns of those among Ports that NCCL may use in place of data ports.
+	Rivals string `json:"rivals,omitempty"`
 	// OnePort says why each rank has only one of its ports, if another failed to open.
 	OnePort string `json:"one_port,omitempty"`
 	// Absent is true if None is not a fault: the node has no device with RC queue pairs, or NCCL_IB_DISABLE is set.
@@ -477,6 +481,7 @@ const KindNCCL = "nccl"
 type NCCLBody struct {
 	Groups [][]int `json:"groups"`
 	Probe  bool    `json:"probe,omitempty"` // a node without NCCL replies with None instead of an error
+	Iface  string  `json:"iface,omitempty"` // the interface to give to NCCL, if any
 }
 
 // NCCLReply holds one ID per group. An ID that another node creates is empty.

@@ -133,6 +133,8 @@ type Fault struct {
 	Unreachable bool   `json:"-"`                   // the coordinator no longer hears from the worker
 	Stack       string `json:"stack,omitempty"`     // of a runner that crashed: the message and the faulting goroutine
 
+	Connect *ConnectFault `json:"connect,omitempty"`
+
 	lost bool // the node's runner or worker is gone
 }
 

@@ -111,7 +111,8 @@ func WhileConnecting(err error) bool {
 		return errors.As(err, new(*StartError))
 	}
 	switch cmp.Or(f.During, f.timedOutIn) {
-	case KindOpen, KindRails, KindLimits, KindProcesses, KindNCCL, KindNeeds, KindCase, KindJoin, KindStreamOpen, KindStreamJoin:
+	case KindOpen, KindRails, KindLimits, KindProcesses, KindNCCL, KindListen, KindDial,
+		KindNeeds, KindCase, KindJoin, KindStreamOpen, KindStreamJoin:
 		return true
 	}
 	return false

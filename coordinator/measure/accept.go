@@ -246,7 +246,11 @@ func (a *acceptRun) finish(ctx context.Context, end error) error {
 	for host, u := range unchecked {
 		a.input.Untested[host] = cmp.Or(a.input.Untested[host], u)
 	}
-	if isSetupError(end) {
+	a.input.Interfaces = slices.Concat(a.input.Interfaces, a.interfaceNotes)
+	if unreached, ok := errors.AsType[*bench.UnreachedError](end); ok {
+		a.input.SetupFault, a.input.SetupRemedy = unreached.Reason, unreached.Remedy
+		a.input.JoinFlags += unreached.Flag
+	} else if isSetupError(end) {
 		a.input.SetupFault = end.Error()
 	}
 	if errors.As(end, new(*store.WriteError)) {
@@ -266,8 +270,8 @@ func (e *setupError) Error() string { return e.reason }
 // isSetupError reports whether err is a setupError, or says that most workers refuse to launch, as for a forbidden variable.
 func isSetupError(err error) bool {
 	refused := errors.As(err, new(*commonError)) && errors.As(err, new(*launch.StartError)) && !launch.LostContact(err)
-	unpaired := errors.As(err, new(*bench.PairingError))
-	return refused || unpaired || errors.As(err, new(*setupError)) || errors.As(err, new(*profileMismatchError))
+	unconnected := errors.As(err, new(*bench.PairingError)) || errors.As(err, new(*bench.UnreachedError))
+	return refused || unconnected || errors.As(err, new(*setupError)) || errors.As(err, new(*profileMismatchError))
 }
 
 // endsAcceptance reports whether later stages would only repeat an error. After any other, they still run.

@@ -17,18 +17,19 @@ import (
 type launcher struct {
 	Setup
 	Cluster
-	members    []cluster.Member // workers that joined
-	runID      string
-	nextLaunch int               // number of the next launch
-	known      bench.Calibration // measured by the last launch
-	knownFor   []cluster.Member  // the members that known applies to
-	latest     launch.Running    // the last launch that started
-	dropped    []cluster.Member  // left out of all later launches
-	lost       []record.Finding  // about the dropped members, and about errors that did not return
-	losses     []record.Result   // incidents of packet loss
-	printed    *launch.Failure   // the last one that progress lines have quoted
-	yields     bool              // launches yield to any other command
-	header     []string          // header lines of the last launch
+	members        []cluster.Member // workers that joined
+	runID          string
+	nextLaunch     int               // number of the next launch
+	known          bench.Calibration // measured by the last launch
+	knownFor       []cluster.Member  // the members that known applies to
+	latest         launch.Running    // the last launch that started
+	dropped        []cluster.Member  // left out of all later launches
+	lost           []record.Finding  // about the dropped members, and about errors that did not return
+	losses         []record.Result   // incidents of packet loss
+	printed        *launch.Failure   // the last one that progress lines have quoted
+	yields         bool              // launches yield to any other command
+	interfaceNotes []string          // printed so far; see bench.NCCLInterfaceNotes
+	header         []string          // header lines of the last launch
 
 	deadline time.Time // of pairs and accept: no measurement starts after it
 	isStrict bool      // failed launches and confirmations do not move the deadline
@@ -86,9 +87,18 @@ func (l *launcher) launchOnce(
 	if l.header, err = b.Open(ctx, session, req); err != nil {
 		return err
 	}
+	l.noteInterface(b)
 	err = do(ctx, b)
+	l.noteInterface(b)
 	l.known, l.knownFor = b.Calibration, slices.Clone(members)
 	return err
+}
+
+// noteInterface prints each note about NCCL's interface once.
+func (l *launcher) noteInterface(b *bench.Bench) {
+	fresh := slices.DeleteFunc(b.NCCLInterfaceNotes(), func(note string) bool { return slices.Contains(l.interfaceNotes, note) })
+	l.printNotes(fresh)
+	l.interfaceNotes = append(l.interfaceNotes, fresh...)
 }
 
 // startRetryDelay lets a short stall of a worker or its network pass.

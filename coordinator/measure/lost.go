@@ -96,6 +96,8 @@ func (l *launcher) retryDroppingFailed(
 		}
 		switch named := launch.Suspicions(err); {
 		case len(l.remaining(taking)) < len(taking): // that explains the failure
+		case errors.As(err, new(*bench.UnreachedError)):
+			return members, err
 		case len(named) == 0 && repeats < maxRepeats:
 			repeats++
 			fmt.Fprintf(l.Errs, "%v; all workers answer, so the launch is repeated\n", l.brief(err))

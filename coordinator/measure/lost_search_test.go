@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"busbw/coordinator/accept"
+	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
@@ -188,4 +189,16 @@ func TestRepeatKeepsWrongData(t *testing.T) {
 			t.Errorf("%+v", got.Conclusion)
 		}
 	})
+}
+
+func TestNoSearchIfNCCLReachesNoNode(t *testing.T) {
+	sim, launches := &simcluster.Cluster{Nodes: 4, Ranks: 1}, 0
+	l := &launcher{Setup: setupOn(sim, io.Discard), Cluster: sim, members: sim.Workers()}
+	left, err := l.retryDroppingFailed(t.Context(), l.members, 2, nil, func(_ []cluster.Member, nodes []launch.Node) error {
+		launches++
+		return &bench.UnreachedError{Failure: &launch.Failure{Fault: launch.Fault{Node: 1, Peer: -1, Consequence: true}, Nodes: nodes, Suspect: -1}}
+	})
+	if launches != 1 || len(left) != 4 || len(l.lost) > 0 || !isSetupError(err) {
+		t.Errorf("%d launches leave %d nodes and %d findings: %v", launches, len(left), len(l.lost), err)
+	}
 }

@@ -242,7 +242,7 @@ func (l *launcher) measureLaunch(
 				}
 				res, err := b.Measure(ctx, c)
 				err = withHangHint(markHang(&res, err))
-				hopeless := w.unproven && len(got) == 0 && isHang(err)
+				hopeless := w.unproven && len(got) == 0 && isHang(err) || errors.As(err, new(*bench.UnreachedError))
 				mayGoOn := c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures && !hopeless
 				lost = err != nil && mayGoOn && !l.lostWorker(ctx, err)
 				if lost {

@@ -44,6 +44,27 @@ const MaxNodeSettings = maxVariables + maxFileSettings
 // ReadConfFiles returns the first value of each supported variable in the files. Everything else is skipped,
 // because it may be a secret.
 func ReadConfFiles(files []string) (out []FileSetting) {
+	for _, s := range confLines(files) {
+		isRepeated := slices.ContainsFunc(out, func(first FileSetting) bool { return first.Name == s.Name })
+		if s.Name != ncclenv.ConfFileName && IsSupported(s.Name) && !isRepeated && len(out) < maxFileSettings {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// ConfValue returns the value that the files give to any variable of NCCL, or "".
+func ConfValue(files []string, name string) string {
+	for _, s := range confLines(files) {
+		if s.Name == name {
+			return s.Value
+		}
+	}
+	return ""
+}
+
+// confLines returns all assignments in the files, in their order.
+func confLines(files []string) (all []FileSetting) {
 	for _, file := range files {
 		f, err := os.Open(file)
 		if err != nil {
@@ -52,16 +73,12 @@ func ReadConfFiles(files []string) (out []FileSetting) {
 		b, _ := io.ReadAll(io.LimitReader(f, maxConfBytes))
 		f.Close()
 		for line := range strings.Lines(string(b)) {
-			name, v, ok := strings.Cut(strings.TrimRight(line, "\r\n"), "=")
-			name = CurrentName(name)
-			if !ok || strings.HasPrefix(line, "#") || name == ncclenv.ConfFileName || !IsSupported(name) || len(out) == maxFileSettings ||
-				slices.ContainsFunc(out, func(s FileSetting) bool { return s.Name == name }) {
-				continue
+			if name, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") {
+				all = append(all, FileSetting{Name: CurrentName(name), Value: strings.TrimSpace(value), File: file})
 			}
-			out = append(out, FileSetting{Name: name, Value: strings.TrimSpace(v), File: file})
 		}
 	}
-	return out
+	return all
 }
 
 // IsPerNode reports whether each node may have its own value of a variable. The others apply to the whole run and

@@ -61,3 +61,17 @@ func ParseAddresses(line string) (addresses []Address) {
 
 // IsBootstrap reports whether a line gives the address of NCCL's bootstrap.
 func IsBootstrap(line string) bool { return strings.Contains(line, "NCCL INFO Bootstrap") }
+
+// failedConnect matches the last attempt of a socket to connect (src/misc/socket.cc). Some releases do not name the address.
+var failedConnect = lazyregexp.New(`[Cc]onnect to ([0-9a-fA-F:.]+)(?:%[\w.-]+)?<\d+> (?:failed|returned)|` +
+	`connect returned .*exceeded|socket\w*Connect: (?:exceeded|[Cc]onnect failed)`)
+
+// FailedConnect reports whether an error of NCCL says that a socket did not connect. to is zero if it names no address.
+func FailedConnect(text string) (to netip.Addr, ok bool) {
+	m := failedConnect.FindStringSubmatch(text)
+	if m == nil {
+		return netip.Addr{}, false
+	}
+	to, _ = netip.ParseAddr(m[1])
+	return to, true
+}

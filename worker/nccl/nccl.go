@@ -67,10 +67,15 @@ func (e *Error) Error() string {
 	if e.Last != "" {
 		s += ": " + e.Last
 	}
+	return s + e.Guess()
+}
+
+// Guess returns the end of the error's text, which names the usual cause of its code. It may be empty.
+func (e *Error) Guess() string {
 	if hint := hints[e.Code]; hint != "" && (e.Code != invalidUsage || e.Last == "") { // NCCL's own reason beats a guess
-		s += "; " + hint
+		return "; " + hint
 	}
-	return s
+	return ""
 }
 
 // Consequence reports whether the error was caused by another rank's failure (ncclRemoteError).

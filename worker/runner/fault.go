@@ -8,6 +8,7 @@ import (
 	"busbw/collectives/transport"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/worker/nccl"
 )
@@ -30,6 +31,12 @@ func (r *runner) fault(err error) *launch.Fault {
 	if errors.As(err, new(*nccl.Error)) || f.Link == record.LinkNCCL && !errors.Is(err, nccl.ErrGone) {
 		warnings := r.nccl.log.recentWarnings(f.Text)
 		f.Text, f.Chain = f.Text+warnings, f.Chain+warnings
+	}
+	if call, ok := errors.AsType[*nccl.Error](err); ok {
+		if to, failed := nccllog.FailedConnect(f.Text); failed { // the coordinator knows whose address it is, and the remedy
+			f.Connect = &launch.ConnectFault{To: to}
+			f.Text = strings.TrimSuffix(call.Error(), call.Guess()) + r.nccl.log.recentWarnings(call.Error())
+		}
 	}
 	if p := r.progress(); p != nil && f.Rank >= 0 && p.Step >= 0 {
 		f.Chain += fmt.Sprintf(" (at iteration %d, step %d)", p.Iteration, p.Step)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"slices"
 	"sync"
@@ -25,12 +26,18 @@ type ncclEngine struct {
 	log     ncclLog
 	tuner   *os.File // Spec.Tuner; it stays open, because the plugin reads it for each communicator
 	key     string   // identifies the current communicators
+
+	trial      net.Listener // see listenLikeNCCL; may be nil
+	trialIface string
 }
 
 // openNCCL loads NCCL and creates the unique IDs of the groups whose first rank is local.
 func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 	if len(b.Groups) > r.totalRanks() {
 		return nil, fmt.Errorf("%d groups of %d ranks", len(b.Groups), r.totalRanks())
+	}
+	if err := giveInterface(b.Iface); err != nil {
+		return nil, fmt.Errorf("interface %q for NCCL: %w", b.Iface, err)
 	}
 	if err := r.loadNCCL(); err != nil {
 		if b.Probe {
@@ -154,6 +161,9 @@ func (r *runner) leaveNCCL() error {
 
 // endNCCL aborts the communicators at process exit, without waiting for other nodes.
 func (r *runner) endNCCL() {
+	if r.nccl.trial != nil {
+		r.nccl.trial.Close()
+	}
 	if r.nccl.library.Version == 0 {
 		return
 	}

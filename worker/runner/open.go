@@ -68,6 +68,7 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 	if errors.Is(err, rdma.ErrSetting) && b.OnlyBarriers && len(b.Rails) == 0 { // NCCL may still accept the setting
 		reply.RDMA.None, err = err.Error(), nil
 	}
+	reply.Bootstrap = r.describeBootstrap(addr, len(reply.RDMA.Ports) > 0)
 	if r.spec.Diagnose {
 		reply.Libraries = r.loadedLibraries()
 	}

@@ -58,7 +58,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 	}
 	reply.Here = len(hcas) > 0
 	reply.Absent = s.Disable || r.lacksRDMA(hcas)
-	reply.Ports = r.portsOfNCCL(hcas)
+	reply.Ports, reply.Rivals = r.portsOfNCCL(hcas)
 	switch {
 	case s.Disable:
 		reply.None = "NCCL_IB_DISABLE is 1"
@@ -255,8 +255,8 @@ func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []s
 	return assigned, err
 }
 
-// portsOfNCCL returns the active ports that NCCL's environment lets it use.
-func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail) {
+// portsOfNCCL returns the active ports that NCCL's environment lets it use, and a warning if it may prefer others to the data ports.
+func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail, warning string) {
 	list, set := r.spec.NCCL[ncclenv.HCAName]
 	for _, f := range r.spec.Files {
 		if f.Name == ncclenv.HCAName && !set {
@@ -265,7 +265,7 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail) {
 	}
 	s, _, err := rdma.ParseSettings(map[string]string{ncclenv.HCAName: list})
 	if r.spec.NCCL == nil || err != nil {
-		return nil // NCCL is not used, or will report the invalid value itself
+		return nil, "" // NCCL is not used, or will report the invalid value itself
 	}
 	rails, _ := rdma.Rails(hcas, s)
 	for _, rail := range rails {
@@ -275,7 +275,11 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail) {
 		}
 		ports = append(ports, port)
 	}
-	return ports
+	if sorted := r.dataPorts(hcas, s); len(sorted.Rivals) > 0 {
+		text, remedy := sorted.RivalWarning(s.HCA)
+		warning = text + "; " + remedy
+	}
+	return ports, warning
 }
 
 // gpuPlaces returns the PCI locations of the ranks' GPUs. With buffers in host memory, a rank uses the ports of the

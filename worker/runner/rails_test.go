@@ -282,9 +282,11 @@ func TestConfFileSelectsThePortsOfNCCL(t *testing.T) {
 		{Name: "b", Ports: []rdma.Port{{Num: 1, State: 4, LinkLayer: "InfiniBand"}}}}
 	r := &runner{root: fstest.MapFS{}, spec: launch.Spec{NCCL: map[string]string{},
 		Files: []settings.FileSetting{{Name: "NCCL_IB_HCA", Value: "b"}, {Name: "NCCL_IB_TC", Value: "106"}}}}
-	expectWhole(t, "the file's, of unknown rate", r.portsOfNCCL(hcas), []launch.Rail{{Name: "b:1", Layer: "InfiniBand"}})
+	ports, _ := r.portsOfNCCL(hcas)
+	expectWhole(t, "the file's, of unknown rate", ports, []launch.Rail{{Name: "b:1", Layer: "InfiniBand"}})
 	r.spec.NCCL["NCCL_IB_HCA"] = "a"
-	expectWhole(t, "the user's", r.portsOfNCCL(hcas), []launch.Rail{{Name: "a:1", Layer: "Ethernet", LineGBps: new(0.3125)}})
+	ports, _ = r.portsOfNCCL(hcas)
+	expectWhole(t, "the user's", ports, []launch.Rail{{Name: "a:1", Layer: "Ethernet", LineGBps: new(0.3125)}})
 	expectWhole(t, "another error names no file", withConfFile(io.EOF, r.spec.Files), io.EOF)
 }
 

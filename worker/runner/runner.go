@@ -301,6 +301,10 @@ func (r *runner) handle(ctx context.Context, c launch.Command) (any, error) {
 		return decodeAndCall(c.Body, r.runBatch)
 	case launch.KindNCCL:
 		return decodeAndCall(c.Body, r.openNCCL)
+	case launch.KindListen:
+		return decodeAndCall(c.Body, r.listenLikeNCCL)
+	case launch.KindDial:
+		return decodeAndCall(c.Body, r.dialLikeNCCL)
 	case launch.KindProcesses:
 		return decodeAndCall(c.Body, r.startChildren)
 	case launch.KindGPUBurn:

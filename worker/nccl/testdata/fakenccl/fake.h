@@ -24,6 +24,7 @@
 //   FAKENCCL_TCP=1                    its network is sockets; by default it follows from the machine's RDMA devices
 //   FAKENCCL_IB=1                     its network is InfiniBand with GPUDirect RDMA; with FAKENCCL_STAGED=1, without
 //                                     without a domain, either of these two also connects the ranks of one machine
+//   FAKENCCL_INTERFACES=1             ranks meet through the interface that NCCL would choose, instead of loopback
 //   FAKENCCL_BAD_GDR=1                it fails to join with GPUDirect RDMA
 //   FAKENCCL_ABORTED=file             gets a line for each communicator that is aborted
 #define _GNU_SOURCE
@@ -44,6 +45,7 @@ enum { MOST = 16, CHUNK = 1 << 15, PIECES = 4 * MOST, CUDA = 1, SYSTEM = 2, INTE
 struct ncclComm {
   int magic, n, rank, device, blocks, aborted, error, sockets[MOST];
   unsigned short port;
+  uint32_t address; // of that port
   uint64_t cookie;
   struct place { unsigned host; int pid; } places[MOST]; // of each rank
   int registered;                              // handles that are not given back
@@ -84,6 +86,7 @@ int fake_refused(const char *function);        // the code that a test wants it 
 const char *fake_knob(const char *name);       // NULL: not set
 int fake_for(const char *knob, int rank);      // the knob names this rank first
 int fake_gone(ncclComm_t c);
+uint32_t fake_address(void);                   // where this process listens
 int fake_offer(uint64_t cookie);               // introduces ranks on a port, which it returns
 void *fake_join(void *comm);                   // connects with all others
 int fake_domains(ncclComm_t c);                // its nNodes

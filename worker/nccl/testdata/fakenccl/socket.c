@@ -8,22 +8,53 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-struct hello { uint64_t cookie; int rank, n, device; unsigned short port; };
-struct table { unsigned short port[MOST]; int device[MOST]; struct place places[MOST]; };
+struct hello { uint64_t cookie; int rank, n, device; unsigned short port; uint32_t address; };
+struct table { unsigned short port[MOST]; uint32_t address[MOST]; int device[MOST]; struct place places[MOST]; };
 struct offer { int fd; uint64_t cookie; };
+
+// is_listed reports whether an interface has an IPv4 address, and matches a value of NCCL_SOCKET_IFNAME.
+static int is_listed(const struct ifaddrs *i, const char *list) {
+  int excludes = *list == '^', exact = list[excludes] == '=', found = 0;
+  char *rest = strdupa(list + excludes + exact);
+  for (char *name; (name = strsep(&rest, ","));) found |= !strncmp(i->ifa_name, name, strlen(name) + exact);
+  return found != excludes && i->ifa_addr && i->ifa_addr->sa_family == AF_INET;
+}
+
+// interface_list returns the list by which NCCL chooses its interfaces (src/misc/socket.cc).
+static const char *interface_list(const struct ifaddrs *all) {
+  const char *asked = getenv("NCCL_SOCKET_IFNAME");
+  if (asked && *asked) return asked;
+  for (const struct ifaddrs *i = all; i; i = i->ifa_next)
+    if (is_listed(i, "ib")) return "ib";
+  return "^docker,lo,virbr";
+}
+
+uint32_t fake_address(void) {
+  uint32_t address = htonl(INADDR_LOOPBACK);
+  struct ifaddrs *all;
+  if (!fake_knob("FAKENCCL_INTERFACES") || getifaddrs(&all)) return address;
+  struct ifaddrs *first = all;
+  while (first && !is_listed(first, interface_list(all))) first = first->ifa_next;
+  if (first) address = ((struct sockaddr_in *)first->ifa_addr)->sin_addr.s_addr;
+  freeifaddrs(all);
+  return address;
+}
 
 static int listening(unsigned short *port) {
   int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+  struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = fake_address()};
   socklen_t len = sizeof a;
   if (fd < 0 || bind(fd, (void *)&a, len) || listen(fd, 64) || getsockname(fd, (void *)&a, &len)) return -1;
   *port = ntohs(a.sin_port);
   return fd;
 }
-static int reach(unsigned short port) {
+static int reach(unsigned short port, uint32_t address) {
   int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-  struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK), .sin_port = htons(port)};
+  struct sockaddr_in a = {.sin_family = AF_INET, .sin_addr.s_addr = address, .sin_port = htons(port)};
   if (fd >= 0 && !connect(fd, (void *)&a, sizeof a)) return fd;
+  char why[128], host[INET_ADDRSTRLEN];
+  snprintf(why, sizeof why, "%s<%d> returned %s", inet_ntop(AF_INET, &address, host, sizeof host), port, strerror(errno));
+  fake_fail(REMOTE, "socketPollConnect: connect to %s, exceeded error retry count after 35 attempts", why);
   if (fd >= 0) close(fd);
   return -1;
 }
@@ -57,6 +88,7 @@ static void *introduce(void *arg) {
     struct place place;
     int complete = whole(NULL, s, &h, sizeof h) && whole(NULL, s, &place, sizeof place);
     if (!complete || h.cookie != o.cookie || h.rank < 0 || h.rank >= MOST || fd[h.rank] >= 0) { close(s); continue; }
+    t.address[h.rank] = h.address;
     fd[h.rank] = s, t.port[h.rank] = h.port, t.device[h.rank] = h.device, t.places[h.rank] = place, n = h.n, have++;
   }
   for (int i = 0; i < MOST; i++)
@@ -87,10 +119,10 @@ static struct place own_place(void) {
 }
 
 static int meet(ncclComm_t c) {
-  struct hello h = {c->cookie, c->rank, c->n, c->device, 0};
+  struct hello h = {c->cookie, c->rank, c->n, c->device, 0, fake_address()};
   struct table t;
   struct place here = own_place();
-  int in = listening(&h.port), root = reach(c->port), fine = in >= 0 && root >= 0;
+  int in = listening(&h.port), root = reach(c->port, c->address), fine = in >= 0 && root >= 0;
   fine = fine && send(root, &h, sizeof h, MSG_NOSIGNAL) == sizeof h;
   fine = fine && send(root, &here, sizeof here, MSG_NOSIGNAL) == sizeof here && whole(c, root, &t, sizeof t);
   for (int p = 0; fine && p < c->n; p++)
@@ -102,7 +134,7 @@ static int meet(ncclComm_t c) {
       return fake_fail(USAGE, "%s", twice);
     }
   for (int p = 0; fine && p < c->rank; p++)
-    fine = (c->sockets[p] = reach(t.port[p])) >= 0 && send(c->sockets[p], &h, sizeof h, MSG_NOSIGNAL) == sizeof h;
+    fine = (c->sockets[p] = reach(t.port[p], t.address[p])) >= 0 && send(c->sockets[p], &h, sizeof h, MSG_NOSIGNAL) == sizeof h;
   for (int p = c->rank + 1; fine && p < c->n; p++) {
     struct hello from;
     int s = ready(c, in) ? accept4(in, 0, 0, SOCK_CLOEXEC) : -1;
@@ -160,19 +192,16 @@ int fake_domains(ncclComm_t c) { // the ranks of a domain are consecutive
   return count;
 }
 
-// log_interfaces lists the devices of the socket transport, once per process (src/transport/net_socket.cc). They are
-// the interfaces that begin with NCCL_SOCKET_IFNAME, or else all but loopback and Docker's.
+// log_interfaces lists the devices of the socket transport, once per process (src/transport/net_socket.cc).
 static void log_interfaces(ncclComm_t c) {
   static int logged;
   struct ifaddrs *all;
   if (__atomic_exchange_n(&logged, 1, __ATOMIC_RELAXED) || getifaddrs(&all)) return;
-  const char *prefix = getenv("NCCL_SOCKET_IFNAME");
   char line[1024], address[INET_ADDRSTRLEN];
   int count = 0, length = 0;
   for (struct ifaddrs *i = all; i && count < 16; i = i->ifa_next) {
     const char *name = i->ifa_name;
-    int wanted = prefix && *prefix ? !strncmp(name, prefix, strlen(prefix)) : strncmp(name, "lo", 2) && strncmp(name, "docker", 6);
-    if (!wanted || !i->ifa_addr || i->ifa_addr->sa_family != AF_INET) continue;
+    if (!is_listed(i, interface_list(all))) continue;
     inet_ntop(AF_INET, &((struct sockaddr_in *)i->ifa_addr)->sin_addr, address, sizeof address);
     length += snprintf(line + length, sizeof line - length, " [%d]%s:%s<0>", count++, name, address);
   }

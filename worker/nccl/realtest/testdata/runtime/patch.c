@@ -140,8 +140,10 @@ static void set_defaults(void) {
   char host[32];
   snprintf(host, sizeof host, "host-%d", getenv("BUSBW_LOCAL_RANK") ? getppid() : getpid());
   setenv("NCCL_HOSTID", host, 0);
-  setenv("NCCL_SOCKET_IFNAME", "lo", 0);
-  setenv("NCCL_IB_DISABLE", "1", 0);
+  if (!fake_text("REALNCCL_OWN_NETWORK")) { // the machine has a network namespace and adapters of its own
+    setenv("NCCL_SOCKET_IFNAME", "lo", 0);
+    setenv("NCCL_IB_DISABLE", "1", 0);
+  }
   setenv("NCCL_RAS_ENABLE", "0", 0);
   const char *topology = fake_text("REALNCCL_TOPOLOGY");
   if (topology) setenv("NCCL_TOPO_FILE", topology, 0);
