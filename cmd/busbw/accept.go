@@ -141,23 +141,30 @@ func (f *acceptFlags) valid() error {
 
 // chooseNodes sets the nodes that must take part, and those to wait for.
 func (f *acceptFlags) chooseNodes() (err error) {
-	f.Expect = f.cluster.selection().Filter(f.expect.names)
+	f.Expect = f.expectedNodes()
 	switch {
 	case f.only.given:
 		f.cluster.step = f.cluster.step.On(f.Expect) // this step may lack the nodes that are switched off
 		f.Only, err = f.takeOnly(f.only)
 	case f.nodes > 0:
 		f.named = f.Expect
-	default:
-		f.Expect = append(f.Expect, f.cluster.listedNodes()...)
 	}
 	return err
+}
+
+// expectedNodes returns the selected nodes of --expect, and those of --nodelist unless another flag chooses among them.
+func (f *acceptFlags) expectedNodes() []string {
+	names := f.cluster.selection().Filter(f.expect.names)
+	if f.only.given || f.nodes > 0 {
+		return names
+	}
+	return append(names, f.cluster.listedNodes()...)
 }
 
 func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) error {
 	f.Nodes, f.AdaptCommand, f.Invocation.Release = f.nodes, f.cluster.withLauncher, version
 	if f.cluster.source() == fromSSH {
-		f.ExplainAbsence = f.cluster.explainAbsence
+		f.ExplainAbsence, f.ExpectAfterStart = f.cluster.explainAbsence, f.expectedNodes
 	}
 	f.DeadHosts = func() []string { return f.deadHosts }
 	f.farEnds.Root, f.farEnds.Notes, f.farEnds.Judge = os.DirFS("/"), s.Errs, judge.SwitchPort

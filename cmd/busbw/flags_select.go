@@ -80,7 +80,7 @@ func (c *clusterFlags) addSelectionFlags(fl *pflag.FlagSet) {
 }
 
 func (c *clusterFlags) selection() cluster.Selection {
-	return cluster.NewSelection(c.nodelist.names, c.exclude.names)
+	return cluster.NewSelection(c.nodelist.names, c.exclude.names, c.ssh.nodes...)
 }
 
 // listedNodes returns the names of --nodelist that are not excluded.
@@ -91,11 +91,19 @@ func (f *placeFlags) takeOnly(only hostlist) ([]string, error) {
 	if only.given && len(only.names) == 0 {
 		return nil, errors.New("--only names no node")
 	}
-	if len(f.cluster.selection().Filter(only.names)) < len(only.names) {
-		return nil, errors.New("--only names a node that --nodelist or --exclude leaves out")
-	}
 	f.named = only.names
-	return only.names, f.cluster.checkAmongHosts("--only", only.names)
+	if f.cluster.source() == fromSSH {
+		f.cluster.ssh.only = only.names // checked once the host names are known
+		return only.names, nil
+	}
+	return only.names, f.cluster.checkOnlyIsSelected(only.names)
+}
+
+func (c *clusterFlags) checkOnlyIsSelected(only []string) error {
+	if len(c.selection().Filter(only)) < len(only) {
+		return errors.New("--only names a node that --nodelist or --exclude leaves out")
+	}
+	return nil
 }
 
 // gatherWorkers waits for the workers of o. If o asks for neither a number nor names, it waits for those of --nodelist.

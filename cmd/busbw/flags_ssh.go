@@ -16,8 +16,8 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/ssh"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/nccl/tuner"
@@ -27,8 +27,13 @@ import (
 type sshFlags struct {
 	hosts            sshHosts
 	command, program string
-	hasRanks         bool         // -g or --ranks replaces the slots
-	failures         ssh.Failures // after the start
+	hasRanks         bool     // -g or --ranks replaces the slots
+	minHosts         int      // --nodes
+	only             []string // --only
+
+	// After the start:
+	nodes    []nodename.Node // of all hosts
+	failures ssh.Failures    // of the selected hosts
 }
 
 // sshProgramFlags returns the flags that name a program to run.
@@ -72,11 +77,6 @@ func (h *sshHosts) Set(value string) error {
 	return err
 }
 
-// sshNames returns the names of the hosts that --nodelist and --exclude allow.
-func (c *clusterFlags) sshNames() []string {
-	return c.selection().Filter(sliceutil.Map(c.ssh.hosts.all, func(h ssh.Host) string { return h.Name }))
-}
-
 // checkSSH rejects what contradicts --ssh.
 func (c *clusterFlags) checkSSH(fl *pflag.FlagSet) error {
 	for _, name := range []string{"join", "local", "secret-file", "config"} {
@@ -90,38 +90,20 @@ func (c *clusterFlags) checkSSH(fl *pflag.FlagSet) error {
 	if strings.HasPrefix(c.ssh.program, "-") || textfmt.Printable(c.ssh.program) != c.ssh.program {
 		return fmt.Errorf("--ssh-program %q: expected the path of a program", c.ssh.program)
 	}
-	if err := c.checkAmongHosts("--nodelist", c.listedNodes()); err != nil {
-		return err
+	if c.command != record.AcceptVerb { // a delivery may have more nodes than a re-test
+		c.ssh.minHosts, _ = fl.GetInt("nodes") // 0 if the command lacks the flag
 	}
-	switch nodes, _ := fl.GetInt("nodes"); { // 0 if the command lacks the flag
-	case len(c.sshNames()) == 0:
-		return errors.New("--ssh names no host, or only those of --exclude")
-	case nodes > len(c.sshNames()) && c.command != record.AcceptVerb: // a delivery may have more nodes than a re-test
-		return fmt.Errorf("--nodes is %d, but --ssh names %s", nodes, textfmt.Count(len(c.sshNames()), "host"))
-	}
-	return nil
-}
-
-// checkAmongHosts returns an error if a flag names a node on which --ssh starts no worker.
-func (c *clusterFlags) checkAmongHosts(flag string, names []string) error {
-	hosts := sliceutil.Map(c.ssh.hosts.all, func(h ssh.Host) cluster.Member { return cluster.Member{Host: h.Name} })
-	if absent := cluster.NewNames(names).Missing(hosts); len(absent) > 0 && c.source() == fromSSH {
-		return fmt.Errorf("%s names %s, which --ssh does not", flag, textfmt.Hostlist(absent))
-	}
-	return nil
+	return c.ssh.checkCount(len(c.hostsToStart()))
 }
 
 func (c *clusterFlags) sshOptions(errs io.Writer) (o ssh.Options, err error) {
 	o = ssh.Options{Installed: c.ssh.program, EveryGPU: c.command == record.AcceptVerb, Ports: c.ports(),
 		Timeout: cmp.Or(c.joinWait, defaultWait), Errs: errs}
-	selection := c.selection()
-	for _, h := range c.ssh.hosts.all {
+	for _, h := range c.hostsToStart() {
 		if c.ssh.hasRanks {
 			h.Slots = 0
 		}
-		if selection.Selects(cluster.Member{Host: h.Name}) {
-			o.Hosts = append(o.Hosts, h)
-		}
+		o.Hosts = append(o.Hosts, h)
 	}
 	o.Command, _ = textio.ShellWords(c.ssh.command) // checked by checkSSH
 	o.Plugin, _ = tuner.Installed()
@@ -135,9 +117,6 @@ func (c *clusterFlags) startOverSSH(ctx context.Context, errs io.Writer) (*launc
 	if err != nil {
 		return nil, err
 	}
-	if err := c.checkAmongHosts("--exclude", c.exclude.names); err != nil {
-		fmt.Fprintln(errs, "busbw: note:", err)
-	}
 	workers, err := ssh.Start(ctx, o)
 	if errors.Is(err, ssh.ErrSameMachine) {
 		return nil, usageError{fmt.Errorf("--ssh: %w", err)}
@@ -145,17 +124,22 @@ func (c *clusterFlags) startOverSSH(ctx context.Context, errs io.Writer) (*launc
 	if err != nil {
 		return nil, err
 	}
-	if len(workers.Seeds()) == 0 {
+	selected, err := c.selectStarted(workers, errs)
+	if err != nil {
+		return nil, errors.Join(err, workers.Close())
+	}
+	listed := workers.Listed(selected)
+	if len(listed) == 0 {
 		return nil, errors.Join(workers.Failures(), hostFileHint(o.Hosts), workers.Close())
 	}
 	options := c.joinOptions(workers.Secret, errs)
-	options.Seeds, options.EverySeed, options.Listed = workers.Seeds(), true, workers.Listed()
+	options.Seeds, options.EverySeed, options.Listed = workers.Seeds(), true, listed
 	joined, err := cluster.Join(ctx, options)
 	if err != nil {
 		return nil, errors.Join(err, workers.Close())
 	}
 	workers.FailAbsent(joined.Members())
-	c.ssh.failures = workers.Failures()
+	c.ssh.failures = workers.Failures().Among(selected)
 	client := c.newClient(joined, errs)
 	client.Owned, client.Stacks = workers, errs // nobody can read the logs of these workers
 	return client, nil
@@ -173,7 +157,7 @@ func hostFileHint(hosts []ssh.Host) error {
 func (c *clusterFlags) gatherStarted(cl *launch.Client, o measure.GatherOptions) ([]cluster.Member, error) {
 	needed := c.ssh.failures
 	if len(o.Named) > 0 { // the others are only possible partners
-		needed = needed.Among(o.Named)
+		needed = needed.Among(c.ssh.selectedBy(cluster.NewSelection(o.Named, nil)))
 	}
 	if len(needed) > 0 && !o.AllowFewer || len(cl.Workers()) == 0 && len(c.ssh.failures) > 0 {
 		return nil, c.ssh.failures
@@ -184,7 +168,8 @@ func (c *clusterFlags) gatherStarted(cl *launch.Client, o measure.GatherOptions)
 
 // explainAbsence gives the finding of a node without a worker ssh's reason and remedy.
 func (c *clusterFlags) explainAbsence(f record.Finding) record.Finding {
-	i := slices.IndexFunc(c.ssh.failures, func(x ssh.Failure) bool { return cluster.SameNode(x.Host, f.Node) })
+	absent := cluster.NewNames([]string{f.Node})
+	i := slices.IndexFunc(c.ssh.failures, func(x ssh.Failure) bool { return absent.Has(cluster.Member{Host: x.Host}) })
 	if i < 0 {
 		f.Remedy = "list every node in --ssh, and check that ssh can log in"
 		return f

@@ -63,8 +63,8 @@ func allowedImports() map[string]string {
 func isLeaf(pkg string) bool {
 	return slices.Contains([]string{
 		"collectives/ncclenv", "rdma/completion", "rdma/ibdiag", "rdma/naming", "reports/atomicfile", "reports/findingid",
-		"reports/guard", "reports/hardware", "reports/lazyregexp", "reports/lineprefix", "reports/sliceutil", "reports/stats",
-		"reports/straggler", "reports/textfmt", "reports/textio", "worker/nccl/tuner",
+		"reports/guard", "reports/hardware", "reports/lazyregexp", "reports/lineprefix", "reports/nodename", "reports/sliceutil",
+		"reports/stats", "reports/straggler", "reports/textfmt", "reports/textio", "worker/nccl/tuner",
 	}, pkg)
 }
 

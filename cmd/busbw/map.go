@@ -148,7 +148,7 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 		return fmt.Errorf("%s: more than %d cables: map one part of the fabric at a time", strings.Join(f.from, ", "), cables.MaxCables)
 	}
 	now := cables.Join(found, nodes)
-	index := cables.Index(now)
+	index, nameOf := cables.Index(now), cables.NodeNames(nodes)
 	var unused []string
 	for i, t := range texts {
 		hasModules := false
@@ -157,13 +157,13 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 			if device != "" {
 				part = "Device: " + device + "\n" + part
 			}
-			hasModules = index.AddModules(cmp.Or(node, name), part) || hasModules
+			hasModules = index.AddModules(nameOf(cmp.Or(node, name)), part) || hasModules
 		}
 		if lacksCables[i] && !hasModules {
 			unused = append(unused, textfmt.SanitizeCell(t.name))
 		}
 	}
-	kept, changes, err := f.save(now, errs)
+	kept, changes, err := f.save(now, nodes, errs)
 	if err != nil {
 		return err
 	}
@@ -173,7 +173,8 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 }
 
 // save writes the map with what it keeps of the previous one, and returns it and the changes.
-func (f *mapFlags) save(now []cables.Cable, errs io.Writer) (kept []cables.Cable, changes []cables.Change, err error) {
+func (f *mapFlags) save(now []cables.Cable, nodes []record.Topology, errs io.Writer,
+) (kept []cables.Cable, changes []cables.Change, err error) {
 	text, warnings, err := textio.ReadNames(f.file, cables.MaxFileBytes)
 	warn(errs, warnings)
 	switch {
@@ -187,6 +188,7 @@ func (f *mapFlags) save(now []cables.Cable, errs io.Writer) (kept []cables.Cable
 			return nil, nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
 		}
 		var hasNews bool
+		now = cables.KeepNames(before, now, nodes)
 		kept, hasNews = cables.Keep(before, now)
 		changes = cables.Diff(before, now)
 		if len(changes) == 0 && !hasNews {

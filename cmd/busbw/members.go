@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/nodename"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -136,7 +137,7 @@ func checkAnswers(members []memberStatus) error {
 // lostHosts returns the hosts whose worker died during this command and has not been restarted.
 func lostHosts(members []cluster.Member) (hosts []string) {
 	for _, m := range members {
-		replaces := func(w cluster.Member) bool { return cluster.SameNode(w.Host, m.Host) && w.IsUsableWorker() }
+		replaces := func(w cluster.Member) bool { return nodename.Same(w.Host, m.Host) && w.IsUsableWorker() }
 		if m.Role == cluster.RoleWorker && m.State == cluster.StateDead && !slices.ContainsFunc(members, replaces) {
 			hosts = textfmt.AppendUnique(hosts, m.Host)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -21,7 +22,8 @@ func (in *Input) details(r *Report) record.Details {
 	return record.Details{
 		Inventory: nodes.Inventory(in.Results), NodeTable: in.nodeTable(r), Failures: in.failures(r), Uplinks: in.uplinks(),
 		Covered: in.covered(r), Collectives: in.clusterResults(), Identities: in.identities(),
-		Release: in.Release, Health: in.healthResult(), Soak: in.soakResult(),
+		HostNames: nodename.HostNames(record.NodesOfTopologies(in.Topologies)),
+		Release:   in.Release, Health: in.healthResult(), Soak: in.soakResult(),
 		SoakTemperatureC: in.extremeUnderLoad(findingid.GPUTemperature), SoakClockMHz: in.extremeUnderLoad(findingid.GPUClocks),
 	}
 }

@@ -51,6 +51,7 @@ type Bench struct {
 	opened        []launch.OpenReply
 	quota         quotaNotes
 	inventoried   bool // a result has the inventory
+	named         bool // see takeHostNames
 	machine       Machine
 	fabric        collectives.Fabric
 	mixedSharing  bool          // only some nodes share a machine, so no limit is known

@@ -1,6 +1,11 @@
 package bench
 
-import "busbw/reports/record"
+import (
+	"busbw/coordinator/launch"
+	"busbw/reports/nodename"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
 
 // takeInventory returns the inventory of the nodes at its first call, and then nil, so that a launch stores it once.
 func (b *Bench) takeInventory() record.Inventory {
@@ -13,4 +18,14 @@ func (b *Bench) takeInventory() record.Inventory {
 		nodes.Add(b.Nodes[i].Host, r.Inventory)
 	}
 	return nodes.Inventory(nil)
+}
+
+// takeHostNames returns the host names of the nodes at its first call, and then nil.
+func (b *Bench) takeHostNames() map[string]string {
+	if b.named {
+		return nil
+	}
+	b.named = true
+	namesOf := func(n launch.Node) nodename.Node { return nodename.Node{Name: n.Host, HostName: n.HostName} }
+	return nodename.HostNames(sliceutil.Map(b.Nodes, namesOf))
 }

@@ -20,7 +20,7 @@ import (
 // that the launch is over.
 func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err error) {
 	defer func() {
-		res.Ended, res.Inventory = time.Now().UTC(), b.takeInventory()
+		res.Ended, res.Inventory, res.HostNames = time.Now().UTC(), b.takeInventory(), b.takeHostNames()
 		err = b.explainUnreached(c, err)
 	}()
 	b.byNode = nil

@@ -292,7 +292,7 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record
 	res := s.NewResult(c)
 	res.Time, res.Pairs, res.Settled = begun, nil, true
 	res.Op, res.Algorithm, res.Auto, res.Mode = naming.WriteBandwidth, "rc", false, record.Pipelined
-	res.GPUWait = ""
+	res.GPUWait, res.HostNames = "", s.takeHostNames()
 	res.Dtype, res.Bytes, res.Count, res.Asked, res.InPlace = "uint8", c.bytes, c.bytes, 0, false
 	res.Link, res.Verbs, res.Effective = record.LinkVerbs, s.verbsOf(c), mergeEffective(nil, s.defaults.effective)
 	res.Notes = slices.Concat(s.notes, t.Warnings, s.quota.plain)

@@ -56,22 +56,23 @@ func Join(cables []Cable, nodes []record.Topology) []Cable {
 			if n.GUID != "" {
 				byGUID[ibdiag.NormalizeGUID(n.GUID)] = p
 			}
-			byName[shortHost(t.Node)+" "+n.Name] = p
+			byName[t.Node+" "+n.Name] = p
 			for _, dev := range n.Netdev {
-				byName[shortHost(t.Node)+" "+dev] = p
+				byName[t.Node+" "+dev] = p
 			}
 		}
 	}
-	out := slices.Clone(cables)
+	out, nameOf := slices.Clone(cables), NodeNames(nodes)
 	withGPUs := map[string]bool{} // nodes that reported a NIC of the map and have GPUs
 	for i := range out {
 		c := &out[i]
 		c.Rail = -1
 		p, ok := byGUID[c.guid]
 		if !ok || c.guid == "" {
-			p, ok = byName[shortHost(c.Node)+" "+c.Device]
+			p, ok = byName[nameOf(c.Node)+" "+c.Device]
 		}
 		if !ok {
+			c.Node = nameOf(c.Node)
 			continue
 		}
 		n := p.node.NICs[p.nic]

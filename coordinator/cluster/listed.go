@@ -3,12 +3,15 @@ package cluster
 import (
 	"cmp"
 	"slices"
+
+	"busbw/reports/nodename"
+	"busbw/reports/textfmt"
 )
 
 // A Listed is a worker that the command has started from a host list.
 type Listed struct {
-	Fingerprint Fingerprint
-	Name        string // as typed; gossip carries only MaxHost bytes of it
+	Fingerprint   Fingerprint
+	nodename.Node // gossip carries only MaxHost bytes of its name
 }
 
 // asListed returns the listed workers in the order of the list and under its names, and then the coordinators.
@@ -20,7 +23,7 @@ func asListed(members []Member, list []Listed) []Member {
 	var workers, coordinators []Member
 	for _, m := range members {
 		if i, isListed := places[m.Fingerprint]; isListed {
-			m.Host = list[i].Name
+			m.Host, m.HostName = list[i].Name, list[i].HostName
 			workers = append(workers, m)
 		} else if m.Role == RoleRun {
 			coordinators = append(coordinators, m)
@@ -28,4 +31,14 @@ func asListed(members []Member, list []Listed) []Member {
 	}
 	slices.SortFunc(workers, func(a, b Member) int { return cmp.Compare(places[a.Fingerprint], places[b.Fingerprint]) })
 	return append(workers, coordinators...)
+}
+
+// listedNames returns the whole names of the listed workers that gossip knows by these hosts.
+func listedNames(hosts []string, list []Listed) (names []string) {
+	for _, l := range list {
+		if slices.Contains(hosts, textfmt.Clean(l.Name, MaxHost)) {
+			names = append(names, l.Name)
+		}
+	}
+	return names
 }

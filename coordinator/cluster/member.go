@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"busbw/reports/nodename"
 	"busbw/reports/textfmt"
 )
 
@@ -29,6 +30,7 @@ const (
 type Member struct {
 	ID          string         // generated at start; never the host name
 	Host        string         // for display; not unique
+	HostName    string         `json:"-"` // of a listed worker: see nodename.Node
 	Role        string         // RoleWorker or RoleRun
 	API         netip.AddrPort // HTTPS
 	Fingerprint Fingerprint    // of the certificate served at API
@@ -56,6 +58,9 @@ func (m Member) IsUsableWorker() bool {
 
 // String returns the member's name for messages.
 func (m Member) String() string { return fmt.Sprintf("%s (%.8s)", m.Host, m.ID) }
+
+// Node returns the member's names.
+func (m Member) Node() nodename.Node { return nodename.Node{Name: m.Host, HostName: m.HostName} }
 
 // Limits on a member's metadata.
 const (

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"busbw/reports/nodename"
 	"busbw/reports/textfmt"
 )
 
@@ -58,12 +59,14 @@ func (r roster) dropRenamed(all roster) {
 	if len(r) == 0 {
 		return
 	}
-	names := NewNames(slices.Collect(maps.Keys(r)))
-	for host, later := range all {
-		for _, name := range names.matching(Member{Host: host}) {
-			if later.Started > r[name].Started {
-				delete(r, name)
-			}
+	latestFirst := slices.SortedFunc(maps.Keys(all), func(a, b string) int { return cmp.Compare(all[b].Started, all[a].Started) })
+	later, added := nodename.NewIndex(nil), 0
+	for _, host := range latestFirst {
+		for ; all[latestFirst[added]].Started > all[host].Started; added++ {
+			later.Add(nodename.Node{Name: latestFirst[added]})
+		}
+		if later.Has(nodename.Node{Name: host}) {
+			delete(r, host)
 		}
 	}
 }
@@ -122,6 +125,9 @@ func (c *Cluster) LostHosts() (hosts []string) {
 		if !e.Left {
 			hosts = append(hosts, host)
 		}
+	}
+	if c.listed != nil {
+		return listedNames(hosts, c.listed)
 	}
 	slices.SortFunc(hosts, textfmt.CompareNatural)
 	return c.selection.Filter(hosts)

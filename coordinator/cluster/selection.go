@@ -1,58 +1,33 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
-	"strings"
-)
 
-// SameNode reports whether two names refer to the same node. Case is ignored, and one name may lack the domain.
-func SameNode(a, b string) bool {
-	if strings.EqualFold(a, b) {
-		return true
-	}
-	x, _, full := strings.Cut(a, ".")
-	y, _, whole := strings.Cut(b, ".")
-	return full != whole && strings.EqualFold(x, y) && strings.Trim(x, "0123456789") != ""
-}
+	"busbw/reports/nodename"
+	"busbw/reports/sliceutil"
+)
 
 // Names is a set of names that a user gave for nodes.
 type Names struct {
-	all     []string
-	byLabel map[string][]string // by the first label, in lower case
+	all   []string
+	index nodename.Index
+	exact map[string]bool
 }
 
 // NewNames returns the set of the names.
 func NewNames(names []string) Names {
-	n := Names{all: names, byLabel: map[string][]string{}}
+	n := Names{all: names, index: nodename.NewIndex(nodename.Named(names, nil)), exact: map[string]bool{}}
 	for _, name := range names {
-		n.byLabel[firstLabel(name)] = append(n.byLabel[firstLabel(name)], name)
+		n.exact[name] = true
 	}
 	return n
 }
 
-func firstLabel(name string) string {
-	label, _, _ := strings.Cut(name, ".")
-	return strings.ToLower(label)
+// Has reports whether one of the names refers to m's node, or to m as "HOST (ID)".
+func (n Names) Has(m Member) bool {
+	return len(n.all) > 0 && (n.index.Has(m.Node()) || n.exact[m.String()])
 }
-
-// matching returns the names that refer to m: by its host name, with all or a part of the domain, or as "HOST (ID)".
-func (n Names) matching(m Member) (names []string) {
-	if len(n.all) == 0 {
-		return nil
-	}
-	for _, name := range n.byLabel[firstLabel(m.Host)] {
-		if SameNode(name, m.Host) || strings.Contains(name, ".") && strings.HasPrefix(m.Host, name+".") {
-			names = append(names, name)
-		}
-	}
-	if exact := m.String(); slices.Contains(n.byLabel[firstLabel(exact)], exact) {
-		names = append(names, exact)
-	}
-	return names
-}
-
-// Has reports whether one of the names refers to m.
-func (n Names) Has(m Member) bool { return len(n.matching(m)) > 0 }
 
 // Split returns the members that are named, and the others.
 func (n Names) Split(members []Member) (named, others []Member) {
@@ -68,21 +43,23 @@ func (n Names) Split(members []Member) (named, others []Member) {
 
 // Missing returns the names that refer to none of the members.
 func (n Names) Missing(members []Member) []string {
-	found := map[string]bool{}
+	nodes, withID := nodename.NewIndex(sliceutil.Map(members, Member.Node)), map[string]bool{}
 	for _, m := range members {
-		for _, name := range n.matching(m) {
-			found[name] = true
-		}
+		withID[m.String()] = true
 	}
-	return slices.DeleteFunc(slices.Clone(n.all), func(name string) bool { return found[name] })
+	return slices.DeleteFunc(slices.Clone(n.all), func(name string) bool { return withID[name] || nodes.Has(nodename.Node{Name: name}) })
 }
 
 // A Selection restricts a command to some of a cluster's workers. The zero value selects all.
-type Selection struct{ nodelist, exclude Names }
+type Selection struct {
+	nodelist, exclude Names
+	known             []nodename.Node
+}
 
-// NewSelection selects the nodes of nodelist, or all if it is empty, except those of exclude.
-func NewSelection(nodelist, exclude []string) Selection {
-	return Selection{NewNames(nodelist), NewNames(exclude)}
+// NewSelection selects the nodes of nodelist, or all if it is empty, except those of exclude. Filter knows both names of the
+// known nodes.
+func NewSelection(nodelist, exclude []string, known ...nodename.Node) Selection {
+	return Selection{NewNames(nodelist), NewNames(exclude), known}
 }
 
 // Selects reports whether the command may use m.
@@ -92,5 +69,9 @@ func (s Selection) Selects(m Member) bool {
 
 // Filter returns those of the host names that are selected.
 func (s Selection) Filter(hosts []string) []string {
-	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !s.Selects(Member{Host: host}) })
+	known, hostNames := nodename.NewIndex(s.known), nodename.HostNames(s.known)
+	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		name, _ := known.Find(nodename.Node{Name: host})
+		return !s.Selects(Member{Host: cmp.Or(name, host), HostName: hostNames[name]})
+	})
 }

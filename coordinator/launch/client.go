@@ -122,7 +122,7 @@ func (c *Client) Topology(ctx context.Context, m cluster.Member) (t record.Topol
 	if err := t.Check(); err != nil {
 		return record.Topology{}, fmt.Errorf("node %s: its topology: %w", m, err)
 	}
-	t.Node = m.Host
+	t.Node, t.HostName = m.Host, m.HostName
 	return t, nil
 }
 
@@ -142,7 +142,7 @@ func Nodes(members []cluster.Member, ranks int) ([]Node, error) {
 		for i := 2; slices.ContainsFunc(out, func(p Node) bool { return p.Host == host }); i++ {
 			host = fmt.Sprintf("%s#%d", m.Host, i)
 		}
-		out = append(out, Node{ID: m.ID, Host: host, Addr: m.Data.Addr.String(), Ranks: n})
+		out = append(out, Node{ID: m.ID, Host: host, HostName: m.HostName, Addr: m.Data.Addr.String(), Ranks: n})
 	}
 	return out, nil
 }

@@ -83,6 +83,8 @@ type Node struct {
 	// Rails lists the node's data addresses if its ranks use several round-robin. The node's own worker fills it
 	// in.
 	Rails []cluster.DataAddr `json:"rails,omitempty"`
+
+	HostName string `json:"-"` // see nodename.Node; only the coordinator needs it
 }
 
 // A Command is a request to a node's runner, which replies with one Event of the same Seq. A runner reads its Spec

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/guard"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -41,6 +42,8 @@ type AcceptOptions struct {
 
 	// ExplainAbsence adds the reason to the finding of a missing worker. It is nil unless the command has started the workers.
 	ExplainAbsence func(record.Finding) record.Finding
+	// ExpectAfterStart, if set, replaces Expect once the workers have reported their host names.
+	ExpectAfterStart func() []string
 }
 
 // Accept runs the stages of an acceptance test and writes its reports. After an error or an interruption, the
@@ -68,6 +71,9 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 	}
 	defer closeKeepingError(file, &err)
 	err = s.withCluster(ctx, id, func(l *launcher) error {
+		if o.ExpectAfterStart != nil {
+			o.Expect = o.ExpectAfterStart()
+		}
 		a := &acceptRun{launcher: l, opts: o, req: req, file: file}
 		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
 		a.input.Soak, a.input.Count, a.input.Expected = o.Soak, o.Nodes, o.Expect
@@ -306,7 +312,7 @@ func (p *skipError) Error() string { return p.reason }
 func (a *acceptRun) checkMembership() []cluster.Member {
 	f := a.opts
 	a.input.Nodes = append(a.input.Nodes, hostNames(a.members)...)
-	leaves, _ := f.Leaves.For(a.input.Nodes) // the pair stage prints the note
+	leaves, _ := f.Leaves.For(a.named(a.input.Nodes)) // the pair stage prints the note
 	a.input.Leaves = map[string]string{}
 	for i, leaf := range leaves {
 		a.input.Leaves[a.input.Nodes[i]] = leaf
@@ -316,8 +322,10 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 	} else if f.DeadHosts != nil {
 		f.Expect = slices.Concat(f.Expect, f.DeadHosts())
 	}
+	absent := nodename.NewIndex(nil)
 	for _, e := range cluster.NewNames(f.Expect).Missing(a.members) {
-		if !slices.ContainsFunc(a.input.Nodes[len(a.members):], func(n string) bool { return cluster.SameNode(n, e) }) {
+		if node := (nodename.Node{Name: e}); !absent.Has(node) {
+			absent.Add(node)
 			a.input.Nodes = append(a.input.Nodes, e)
 			a.addAbsence(record.Finding{ID: findingid.Member, Verdict: record.Fail, Node: e, Subject: "worker",
 				Got: "the worker never joined, or has stopped", Want: "a member of the cluster",

@@ -23,7 +23,7 @@ type nodeOrder struct {
 
 func (a *acceptRun) newNodeOrder(hosts []string) nodeOrder {
 	domain := profile.Domains(a.input.Topologies)
-	leaf, _ := a.opts.Leaves.For(hosts) // the pair stage prints the note
+	leaf, _ := a.opts.Leaves.For(a.named(hosts)) // the pair stage prints the note
 	var o nodeOrder
 	for i := range hosts {
 		o.all = append(o.all, i)

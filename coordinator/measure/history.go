@@ -9,6 +9,7 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -35,7 +36,7 @@ const historyShare = 0.5
 
 // adoptHistory makes the watch continue the records that its file holds.
 func (w *watcher) adoptHistory(stored []record.Result) {
-	w.log, w.size = newRoundLog(stored), store.BudgetOf(stored)
+	w.log, w.size = newRoundLog(stored, w.named(hostNames(w.members))...), store.BudgetOf(stored)
 	w.file.Records, w.file.stored, w.file.incidents = len(stored), nil, nil
 	w.maxShare = cmp.Or(w.opts.historyShare, historyShare)
 }
@@ -86,12 +87,26 @@ type roundLog struct {
 	launch int
 }
 
-func newRoundLog(stored []record.Result) *roundLog {
+// newRoundLog returns the log of stored records. A node has its name among those that are present, or else its latest.
+func newRoundLog(stored []record.Result, present ...nodename.Node) *roundLog {
+	runs := append(record.NodesByRun(stored), present)
+	slices.Reverse(runs)
+	names := nodename.Unify(append(runs, nodesOfIncidents(stored)...)...)
 	l := &roundLog{Log: drift.NewLog(), seen: map[string]bool{}}
 	for _, r := range stored {
-		l.add(r)
+		l.add(record.Renamed(r, names))
 	}
 	return l
+}
+
+// nodesOfIncidents returns the nodes of each incident. A node may have gone before its first test.
+func nodesOfIncidents(stored []record.Result) (nodes [][]nodename.Node) {
+	for i := range stored {
+		if r := &stored[i]; r.IsIncident() {
+			nodes = append(nodes, nodename.Named(r.Incident.Nodes, r.HostNames))
+		}
+	}
+	return nodes
 }
 
 func (l *roundLog) add(r record.Result) {

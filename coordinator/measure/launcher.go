@@ -10,7 +10,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // launcher runs launches on a cluster, one at a time.
@@ -60,6 +62,11 @@ func (l *launcher) resumeOrder(hosts []string) {
 	}
 	l.members = slices.SortedFunc(slices.Values(l.members), func(a, b cluster.Member) int { return places[a.Host] - places[b.Host] })
 	l.knownFor = l.members
+}
+
+// named returns the nodes of these hosts, with the host names that the members have.
+func (l *launcher) named(hosts []string) []nodename.Node {
+	return nodename.Named(hosts, nodename.HostNames(sliceutil.Map(l.members, cluster.Member.Node)))
 }
 
 // excuse keeps the time of a failure out of the default budget. The time-outs of a few nodes would cost all others their verdict.

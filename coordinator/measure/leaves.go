@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"busbw/coordinator/cluster"
+	"busbw/reports/nodename"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -97,32 +97,23 @@ func columnIndex(cells []string, words ...string) int {
 }
 
 // For returns the leaf of each node, or nil if none is known. The note describes names that do not match.
-func (f Leaves) For(nodes []string) (leaves []string, note string) {
+func (f Leaves) For(nodes []nodename.Node) (leaves []string, note string) {
 	if f.ByNode == nil {
 		return nil, ""
 	}
-	short := map[string][]string{} // the file's names, by their first label
-	for name := range f.ByNode {
-		k, _, _ := strings.Cut(strings.ToLower(name), ".")
-		short[k] = append(short[k], name)
-	}
-	used := map[string]bool{}
+	names := slices.Sorted(maps.Keys(f.ByNode))
+	index, used := nodename.NewIndex(nodename.Named(names, nil)), map[string]bool{}
 	var without []string
 	for _, n := range nodes {
-		leaf := ""
-		k, _, _ := strings.Cut(strings.ToLower(n), ".")
-		for _, name := range append([]string{n}, short[k]...) {
-			if l, ok := f.ByNode[name]; ok && cluster.SameNode(name, n) {
-				leaf, used[name] = l, true
-				break
-			}
+		name, ok := index.Find(n)
+		if ok {
+			used[name] = true
+		} else {
+			without = append(without, n.Name)
 		}
-		if leaf == "" {
-			without = append(without, n)
-		}
-		leaves = append(leaves, leaf)
+		leaves = append(leaves, f.ByNode[name])
 	}
-	unused := slices.DeleteFunc(slices.Sorted(maps.Keys(f.ByNode)), func(n string) bool { return used[n] })
+	unused := slices.DeleteFunc(names, func(n string) bool { return used[n] })
 	switch {
 	case f.File == "": // a cable map that was picked up implicitly causes no warning
 		if len(used) == 0 {
@@ -130,7 +121,7 @@ func (f Leaves) For(nodes []string) (leaves []string, note string) {
 		}
 	case len(used) == 0:
 		return nil, fmt.Sprintf("--leaves %s has no effect: none of its names (%s) is a node of this cluster (%s)",
-			f.File, textfmt.Some(unused), textfmt.Some(nodes))
+			f.File, textfmt.Some(unused), textfmt.Some(without))
 	case len(without) > 0:
 		note = fmt.Sprintf("--leaves %s has no leaf for %s", f.File, textfmt.Some(without))
 		if len(unused) > 0 {

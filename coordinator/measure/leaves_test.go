@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"busbw/reports/nodename"
 )
 
 // Names may lack the domain, and a note lists those that match no node.
@@ -28,7 +30,7 @@ func TestLeaves(t *testing.T) {
 			continue
 		}
 		f := Leaves{File: file, ByNode: of}
-		leaves, note := f.For([]string{"n1", "n2"})
+		leaves, note := f.For(nodename.Named([]string{"n1", "n2"}, nil))
 		if got := strings.Join(leaves, " "); got != c.leaves || !strings.Contains(note, c.note) || c.note == "" && note != "" {
 			t.Errorf("%q: %q, %q; want %q, %q", c.text, got, note, c.leaves, c.note)
 		}

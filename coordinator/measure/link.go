@@ -10,7 +10,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -108,11 +110,13 @@ func (f LinkOptions) selectMembers(members []cluster.Member) ([]cluster.Member, 
 		return members, nil
 	}
 	var out []cluster.Member
+	index := nodename.NewIndex(sliceutil.Map(members, cluster.Member.Node))
 	for _, name := range f.Members {
+		host, _ := index.Find(nodename.Node{Name: name})
 		var is []cluster.Member
 		var have []string
 		for _, m := range members {
-			if m.Host == name || len(name) >= 4 && strings.HasPrefix(m.ID, name) {
+			if m.Host == host || len(name) >= 4 && strings.HasPrefix(m.ID, name) {
 				is = append(is, m)
 			}
 			have = append(have, m.String())

@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
@@ -140,7 +141,10 @@ func (w *recorder) record(results ...record.Result) error {
 }
 
 // recordIncident stores an incident of the latest launch.
-func (w *recorder) recordIncident(r record.Result) error { return w.record(w.stamp(r, w.verb)) }
+func (w *recorder) recordIncident(r record.Result) error {
+	r.HostNames = nodename.HostNames(w.named(r.Incident.Nodes)) // these nodes may be in no test
+	return w.record(w.stamp(r, w.verb))
+}
 
 // checkPresence pings members, and stores and prints which nodes have gone or returned. A node is present if any of its
 // workers answers, because gossip may list a restarted worker beside its predecessor.

@@ -291,7 +291,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	}
 	p.announceTurns(tester, pairs.Rounds(len(nodes), rounds))
 	p.caveats = slices.Clone(tester.Warnings)
-	leaf, note := p.opts.Leaves.For(hosts)
+	leaf, note := p.opts.Leaves.For(p.named(hosts))
 	if note != "" {
 		p.caveats = append(p.caveats, note)
 	}

@@ -52,20 +52,25 @@ func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err er
 		opts:     o, req: pairRequest(req, pairTime),
 		turns: drift.NewTurns(), lastState: map[string]*launch.NodeState{}, failingHosts: map[string]bool{}, roster: roster{},
 	}
-	w.adoptHistory(file.stored)
+	err = s.withCluster(ctx, NewID(), func(l *launcher) error {
+		w.launcher, l.yields = l, true
+		w.continueHistory()
+		defer func() { log = w.log.Log }()
+		return w.loop(ctx)
+	})
+	return log, err
+}
+
+// continueHistory adopts the file's records. It needs the members, whose names may differ from those in the file.
+func (w *watcher) continueHistory() {
+	w.adoptHistory(w.file.stored)
 	w.warnIfUnread()
-	if file.w.Unread > 0 {
+	if w.file.w.Unread > 0 {
 		w.maxShare = 0 // the file is full, however little of it was kept
 	} else if w.size.Used() > historyShare {
 		w.maxShare = 1 // a history of an earlier release stays whole for as long as it can be read
 	}
 	w.log.Earlier = w.log.Rounds()
-	err = s.withCluster(ctx, NewID(), func(l *launcher) error {
-		w.launcher, l.yields = l, true
-		defer func() { log = w.log.Log }()
-		return w.loop(ctx)
-	})
-	return log, err
 }
 
 func (w *watcher) loop(ctx context.Context) error {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/coordinator/cluster"
+	"busbw/reports/nodename"
 	"busbw/reports/textfmt"
 )
 
@@ -86,10 +86,13 @@ func (all Failures) Hosts() (names []string) {
 	return names
 }
 
-// Among returns the failures of the named nodes.
-func (all Failures) Among(names []string) Failures {
-	named := cluster.NewNames(names)
-	return slices.DeleteFunc(slices.Clone(all), func(f Failure) bool { return !named.Has(cluster.Member{Host: f.Host}) })
+// Among returns the failures of these nodes.
+func (all Failures) Among(nodes []nodename.Node) Failures {
+	isAmong := map[string]bool{}
+	for _, n := range nodes {
+		isAmong[n.Name] = true
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(f Failure) bool { return !isAmong[f.Host] })
 }
 
 // explainLogin classifies the output of an ssh that did not log in. Its exit status is 255 for all errors, so the text must

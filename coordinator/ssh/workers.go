@@ -16,6 +16,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/nodename"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -136,7 +137,7 @@ func ownMachine() func(name string) bool {
 			prefix, err := netip.ParsePrefix(a.String())
 			return err == nil && prefix.Addr().String() == name
 		})
-		return hasAddress || name == "localhost" || cluster.SameNode(name, hostName)
+		return hasAddress || name == "localhost" || nodename.Same(name, hostName)
 	}
 }
 
@@ -253,11 +254,27 @@ func (w *Workers) Seeds() []string {
 	return sliceutil.Map(w.running(), func(x *worker) string { return x.ready.Gossip.String() })
 }
 
-// Listed returns the workers that run, in the order of their hosts.
-func (w *Workers) Listed() []cluster.Listed {
-	return sliceutil.Map(w.running(), func(x *worker) cluster.Listed {
-		return cluster.Listed{Fingerprint: x.ready.Fingerprint, Name: x.Name}
-	})
+// HostNames returns what the machines of the running workers call themselves, by the names of their hosts.
+func (w *Workers) HostNames() map[string]string {
+	names := map[string]string{}
+	for _, x := range w.running() {
+		names[x.Name] = textfmt.Clean(x.ready.HostName, cluster.MaxHost)
+	}
+	return names
+}
+
+// Listed returns the running workers of these nodes, in their order.
+func (w *Workers) Listed(nodes []nodename.Node) (list []cluster.Listed) {
+	byName := map[string]*worker{}
+	for _, x := range w.running() {
+		byName[x.Name] = x
+	}
+	for _, n := range nodes {
+		if x := byName[n.Name]; x != nil {
+			list = append(list, cluster.Listed{Fingerprint: x.ready.Fingerprint, Node: n})
+		}
+	}
+	return list
 }
 
 // Failures returns the hosts without a worker.

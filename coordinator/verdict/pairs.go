@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -73,7 +74,7 @@ func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTa
 	}
 	var note string
 	if !t.GPUs {
-		t.Leaf, note = f.Leaves.For(t.Nodes)
+		t.Leaf, note = f.Leaves.For(nodename.Named(t.Nodes, nodename.HostNames(record.NodesOf(records))))
 	}
 	r, err := pairs.Judge(t, l)
 	if err != nil {

@@ -109,6 +109,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	if base := sides[0]; !slices.ContainsFunc(base.Results, showsTest) {
 		return nil, fmt.Errorf("%w: %s failed: %s", ErrNothingInCommon, base.Label, textfmt.Sanitize(base.Results[0].Error, 200))
 	}
+	sides = withSameNames(sides)
 	c.Nodes = nodeRows(sides)
 	sides, c.Warnings = alignJobs(withScopes(withLoopback(sides)))
 	apart := varyingWithinSide(sides)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"busbw/reports/record"
+	"busbw/reports/recordtest"
 )
 
 func TestEachDimensionIsADifference(t *testing.T) {
@@ -135,4 +136,19 @@ func TestKnownSharedLaunches(t *testing.T) {
 	all := records{taking(1, asFailed, ofLaunch(2)), taking(1), taking(1, ofBytes(8)), taking(1, ofLaunch(1))}
 	others := records{taking(2), taking(1, ofRun("b")), taking(1, ofLaunch(3)), taking(1, ofBytes(4)), taking(1, lasting(1, 2))}
 	expectListed(t, "with itself, and with other launches", "2 0", sharedLaunches(all, all), sharedLaunches(all, others))
+}
+
+func TestOtherNamesOfTheHostsAreNoDifference(t *testing.T) {
+	for _, c := range []struct {
+		first, second string
+		differs       bool
+	}{{"a", "b.site", false}, {"b", "a", true}, {"a", "c", true}} {
+		before, after := recordtest.Sample(record.GlobalScope, "ring", 2, 1024, 1), recordtest.Sample(record.GlobalScope, "ring", 2, 1024, 1)
+		before.Hosts, after.Hosts = []string{"a", "b"}, []string{"10.0.0.1", "10.0.0.2"}
+		after.HostNames = map[string]string{"10.0.0.1": c.first, "10.0.0.2": c.second}
+		got, err := Compare([]Side{{"before", []record.Result{before}}, {"after", []record.Result{after}}}, CompareOptions{})
+		if err != nil || got.differsIn("hosts") != c.differs {
+			t.Errorf("%s and %s: %v; want a difference: %t", c.first, c.second, err, c.differs)
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -23,6 +24,22 @@ const (
 	maxItemValues  = 3
 	maxHostlistLen = 48 // characters; a longer list becomes a count
 )
+
+// withSameNames returns the sides with one name for each node: that of the first side which has it.
+func withSameNames(sides []Side) []Side {
+	var runs [][]nodename.Node
+	for _, s := range sides {
+		runs = append(runs, record.NodesByRun(s.Results)...)
+	}
+	names := nodename.Unify(runs...)
+	if len(names) == 0 {
+		return sides
+	}
+	return sliceutil.Map(sides, func(s Side) Side {
+		s.Results = sliceutil.Map(s.Results, func(r record.Result) record.Result { return record.Renamed(r, names) })
+		return s
+	})
+}
 
 // A nodeSet holds node names.
 type nodeSet map[string]bool

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -15,6 +16,7 @@ func ChangeText(change float64) string { return changeText(change) }
 type Setup struct {
 	Inventory record.Inventory // from its report; nil: that of the results
 	Results   []record.Result
+	Names     nodename.Renames // for the nodes that the other acceptance names differently
 }
 
 // SetupDifferences compares the inventories and NCCL's variables of two acceptances. unrecorded names, for each, the items that only
@@ -38,9 +40,9 @@ func SetupDifferences(a, b Setup) (differ []Differ, unrecorded [2][]string) {
 
 func (s Setup) inventory() record.Inventory {
 	if s.Inventory != nil {
-		return s.Inventory
+		return record.RenamedInventory(s.Inventory, s.Names)
 	}
-	return inventoryOf(s.Results)
+	return record.RenamedInventory(inventoryOf(s.Results), s.Names)
 }
 
 // collectivesOn returns the collectives of one engine. Unlike the tests of devices, they record NCCL's variables.

@@ -17,6 +17,8 @@ type Details struct {
 	Collectives []ClusterResult `json:"collectives,omitempty"`
 	Identities  []Identity      `json:"identities,omitempty"`
 
+	HostNames map[string]string `json:"host_names,omitempty"` // as in Result
+
 	SwitchPorts *SwitchPorts `json:"switch_ports,omitempty"` // absent if no RDMA port was tested
 	NotExamined []string     `json:"not_examined,omitempty"` // what no test covered; it affects no verdict
 

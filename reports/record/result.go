@@ -118,6 +118,9 @@ type Result struct {
 	Source     string            `json:"source"`                 // "busbw VERSION"
 	Error      string            `json:"error,omitempty"`        // why this size has no result
 
+	// HostNames holds the nodes' own host names, by their names in Hosts, where those differ. A launch stores them once.
+	HostNames map[string]string `json:"host_names,omitempty"`
+
 	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang, ErrorRefused or ErrorOccupied; absent for other errors
 	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
 }

@@ -29,6 +29,8 @@ type Topology struct {
 	Inventory map[string]string `json:"inventory,omitempty"`
 	// DataInterface carries the data of the command's jobs over TCP. Only a worker reports it.
 	DataInterface string `json:"data_interface,omitempty"`
+	// HostName is the node's own host name, if --ssh has given it another name.
+	HostName string `json:"host_name,omitempty"`
 
 	// Serial numbers from the firmware (SMBIOS), which only root may read.
 	SystemSerial  string `json:"system_serial,omitempty"`

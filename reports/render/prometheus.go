@@ -28,7 +28,8 @@ type metric struct {
 func metrics() []metric {
 	rate := func(gbps float64, ok bool) (float64, bool) { return gbps * 1e9, ok }
 	return []metric{
-		{"busbw_time_seconds", "Completion time of one collective: the median of the slowest rank, or what another tool reports.",
+		{"busbw_time_seconds", "Completion time of one collective: the slowest rank's median (its mean in bandwidth tests of pairs), " +
+			"or what another tool reports.",
 			func(m *record.Measurement) (float64, bool) { return m.Stats.Median, m.Timed && !m.HasWrongData() }},
 		{"busbw_algbw_bytes_per_second", "Size over time.",
 			func(m *record.Measurement) (float64, bool) { return rate(m.Algbw()) }},

@@ -107,6 +107,9 @@ func ParseAttachments(text []byte, name string) (a conclusion.Attachments, err e
 		if err := accepted.Check(); err != nil {
 			return a, fmt.Errorf("%s: %w", name, err)
 		}
+		if accepted.Details.HostNames == nil {
+			accepted.Details.HostNames = hostNamesInFindings(accepted.Nodes, a.Findings)
+		}
 		a.Accepted = append(a.Accepted, accepted)
 	}
 	for i := range a.Findings {

@@ -110,7 +110,7 @@ func memorySize(r *record.Result) int {
 		n += int(unsafe.Sizeof(f)) + len(f.Error)
 	}
 	n += stringsSize(r.Notes) + stringsSize(r.Hosts)
-	for _, m := range [...]map[string]string{r.Config, r.Effective} {
+	for _, m := range [...]map[string]string{r.Config, r.Effective, r.HostNames} {
 		for k, v := range m {
 			n += mapEntryBytes + len(k) + len(v)
 		}

@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
+	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -24,6 +25,8 @@ type Side struct {
 	Label   string
 	Report  conclusion.Acceptance
 	Results []record.Result
+
+	names nodename.Renames // of the baseline: what the variant calls its nodes
 }
 
 // Comparison is the result of Compare. In each pair of values, the baseline's comes first.
@@ -53,6 +56,7 @@ func Compare(baseline, variant Side, margin float64) *Comparison {
 	for i := range c.sides {
 		c.sides[i].Label = textfmt.SanitizeCell(c.sides[i].Label)
 	}
+	c.sides[0].names = nodename.Unify(variant.nodes(), baseline.nodes())
 	c.compareSetups()
 	c.compareNodes()
 	c.compareResults()
@@ -74,8 +78,13 @@ func (c *Comparison) compareSetups() {
 	}
 }
 
+func (s *Side) nodes() []nodename.Node {
+	names := sliceutil.Map(s.Report.Nodes, func(n conclusion.NodeVerdict) string { return n.Node })
+	return nodename.Named(names, s.Report.Details.HostNames)
+}
+
 func (s *Side) setup() compare.Setup {
-	return compare.Setup{Inventory: s.Report.Details.Inventory, Results: s.Results}
+	return compare.Setup{Inventory: s.Report.Details.Inventory, Results: s.Results, Names: s.names}
 }
 
 // pairTests describes what the rows of the ports measure, or returns "" if there were no pair tests.
@@ -123,8 +132,8 @@ func (s *Side) statuses() map[string]accept.Status {
 		case n.Verdict == record.Fail && !s.Report.Unverified[n.Node]:
 			status = accept.Failed
 		}
-		if severity(status) > severity(all[n.Node]) {
-			all[n.Node] = status
+		if name := s.names.Of(n.Node); severity(status) > severity(all[name]) {
+			all[name] = status
 		}
 	}
 	return all

@@ -297,3 +297,19 @@ func TestCollectivesAreJoinedWhateverTheirHeadings(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesByAddressAreTheSameNodes(t *testing.T) {
+	before, after := passed("before", 0, 3), passed("after", 0, 3)
+	after.Report.Details.HostNames = map[string]string{"10.0.0.0": "gpu000", "10.0.0.1": "gpu001", "10.0.0.2": "spare"}
+	for i := range after.Report.Nodes {
+		after.Report.Nodes[i].Node = fmt.Sprint("10.0.0.", i)
+	}
+	after.Report.Nodes[1].Verdict = record.Fail
+	c := Compare(before, after, 0.02)
+	if !slices.Equal(c.only[0], []string{"gpu002"}) || !slices.Equal(c.only[1], []string{"10.0.0.2"}) {
+		t.Errorf("only on one side: %q", c.only)
+	}
+	if len(c.moves) != 1 || !slices.Equal(c.moves[0].nodes, []string{"10.0.0.1"}) {
+		t.Errorf("changes of status: %v", c.moves)
+	}
+}

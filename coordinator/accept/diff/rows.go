@@ -90,6 +90,8 @@ func (c *Comparison) compareResults() {
 		if details := &c.sides[side].Report.Details; render.HasFigures(details) {
 			shown[side] = render.WorstResults(details)
 		}
+		c.sides[side].rename(measured[side])
+		c.sides[side].rename(shown[side])
 	}
 	all := sideBySide(measured)
 	rows := sideBySide(shown)
@@ -107,6 +109,12 @@ func (c *Comparison) compareResults() {
 	}
 	c.rows = joinNodeCounts(c.rows)
 	c.addUnlistedLoss(joinNodeCounts(all))
+}
+
+func (s *Side) rename(results []record.ClusterResult) {
+	for i := range results {
+		results[i].Node = s.names.Of(results[i].Node)
+	}
 }
 
 // complete takes a value that a screen lacks from the results, if that side has no table, or lists the same collective at another
