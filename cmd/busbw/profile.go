@@ -237,7 +237,7 @@ func acceptanceWarnings(results string) []string {
 	w := fmt.Sprintf("%s: that acceptance ended with %s, %d of %s accepted: the profile is valid only if these nodes are healthy",
 		results, textfmt.SanitizeCell(string(rep.Verdict)), n, textfmt.Count(len(rep.Nodes), "node"))
 	if bad := rep.Quarantined(); len(bad) > 0 {
-		bad = sliceutil.Map(bad[:min(len(bad), 8)], textfmt.SanitizeCell)
+		bad = sliceutil.Map(bad[:min(len(bad), 8)], textfmt.SanitizeNode)
 		w += "; " + strings.Join(bad, ", ") + " failed"
 	}
 	return []string{w}

@@ -80,7 +80,7 @@ func (c coverage) nodes() int { return c.judged + len(c.few) + len(c.stale) + le
 func (c coverage) unjudged() (out []string) {
 	add := func(nodes []string, why string) {
 		if len(nodes) > 0 {
-			out = append(out, textfmt.Names(sliceutil.Map(nodes, textfmt.SanitizeCell))+" ("+why+")")
+			out = append(out, textfmt.Names(sliceutil.Map(nodes, textfmt.SanitizeNode))+" ("+why+")")
 		}
 	}
 	add(c.never, "never tested")

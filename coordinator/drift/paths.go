@@ -48,7 +48,7 @@ func (h *pathHistory) add(r *record.Result) (fallback string) {
 		if ports := r.PairPorts; ports != nil && !slices.Contains(ports.Fewer, test.node) {
 			best.ports = ports.Count
 		} else if ports != nil && best.ports >= ports.Count {
-			lostPorts = append(lostPorts, textfmt.SanitizeCell(test.node))
+			lostPorts = append(lostPorts, textfmt.SanitizeNode(test.node))
 		}
 		h.best[test] = best
 	}

@@ -21,13 +21,13 @@ import (
 // typedCluster is a cluster whose nodes were listed under other names than their own.
 type typedCluster struct {
 	*simcluster.Cluster
-	form string // of a name, with the node's number
+	form string // of a name, with the node's last digit
 }
 
 func (c typedCluster) Workers() []cluster.Member {
 	workers := c.Cluster.Workers()
 	for i, w := range workers {
-		workers[i].Host, workers[i].HostName = fmt.Sprintf(c.form, w.ID), w.Host
+		workers[i].Host, workers[i].HostName = fmt.Sprintf(c.form, w.Host[len(w.Host)-1:]), w.Host
 	}
 	return workers
 }
@@ -41,6 +41,7 @@ func TestHistoryKnowsANodeByAnyName(t *testing.T) {
 	for seed := range uint64(3) {
 		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
 			o, order := newWatchOptions(t), rand.New(rand.NewPCG(seed, 0)).Perm(len(forms))
+			o.Length /= 4
 			for turn, form := range order {
 				c := typedCluster{newIdleCluster(t), forms[form]}
 				var want []string

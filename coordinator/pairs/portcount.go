@@ -55,7 +55,7 @@ func (t *Table) flagFewerPorts(r *Report) {
 		}
 		r.Fabric = append(r.Fabric, record.Finding{
 			ID: findingid.NodesEqual, Verdict: verdict, Node: node, Subject: "ports in use", Device: record.Device{Class: record.NICs},
-			Got:    fmt.Sprintf("the ranks of %s share fewer ports than those of other nodes", textfmt.SanitizeCell(node)),
+			Got:    fmt.Sprintf("the ranks of %s share fewer ports than those of other nodes", textfmt.SanitizeNode(node)),
 			Want:   textfmt.Count(t.portCounts.Count, "port"),
 			Remedy: "run busbw check on it to find the missing port; if it was built that way, test it with nodes of its own type",
 		})

@@ -123,7 +123,7 @@ func expectOfNode(results []record.Result, largest *record.Result, files []strin
 			return expectation{text + got + " is normal", "", reached}
 		}
 		if usual.Node != "" {
-			got += " on " + textfmt.SanitizeCell(usual.Node)
+			got += " on " + textfmt.SanitizeNode(usual.Node)
 		}
 		return expectation{text + got + " is " + textfmt.Percent(1-usual.GBps/usual.MinGBps) + " below that", nextCheck, missed}
 	}

@@ -131,7 +131,7 @@ func (v itemValues) String() string {
 func NameNodes(nodes []string) string {
 	list := textfmt.Hostlist(nodes)
 	if len(list) > maxHostlistLen && len(nodes) > 1 {
-		return fmt.Sprintf("%d nodes (%s, …)", len(nodes), textfmt.SanitizeCell(nodes[0]))
+		return fmt.Sprintf("%d nodes (%s, …)", len(nodes), textfmt.SanitizeNode(nodes[0]))
 	}
 	return textfmt.SanitizeText(list)
 }

@@ -246,7 +246,7 @@ func (r *NodeRow) texts() []string {
 	if !r.Own {
 		note = joinClauses(note, "not in the test")
 	}
-	return []string{textfmt.Size(r.Bytes), textfmt.SanitizeCell(r.Node), textfmt.Rate(r.Job),
+	return []string{textfmt.Size(r.Bytes), textfmt.SanitizeNode(r.Node), textfmt.Rate(r.Job),
 		textfmt.Rate(r.Tested), textfmt.Percent(r.Share), note}
 }
 

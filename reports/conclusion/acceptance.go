@@ -102,7 +102,7 @@ func (a *Acceptance) Summary() string {
 func (a *Acceptance) NodesWith(v record.Verdict) (names []string) {
 	for _, n := range a.Nodes {
 		if n.Verdict == v {
-			names = append(names, textfmt.SanitizeCell(n.Node))
+			names = append(names, textfmt.SanitizeNode(n.Node))
 		}
 	}
 	return names

@@ -153,7 +153,7 @@ func readiness(verdict record.Verdict, fs []record.Finding) string {
 			checked[f.Node] = true
 		}
 		if f.Verdict == record.Fail {
-			failed = textfmt.AppendUnique(failed, textfmt.SanitizeCell(f.Node))
+			failed = textfmt.AppendUnique(failed, textfmt.SanitizeNode(f.Node))
 		}
 	}
 	n := len(nodes)

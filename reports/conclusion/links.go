@@ -114,9 +114,9 @@ func findSlowLink(tests []*record.Measurement, median float64, format func(float
 	for _, h := range slowest.Hosts {
 		if n > 1 && slow[h] == n && !good[h] {
 			return fmt.Sprintf("straggler %s: all of its %d pairs are slow, slowest %s",
-				textfmt.SanitizeCell(h), n, format(slowest.Stats.Median)), true
+				textfmt.SanitizeNode(h), n, format(slowest.Stats.Median)), true
 		}
 	}
 	return fmt.Sprintf("slow pair %s: %s, median %s",
-		textfmt.SanitizeCell(strings.Join(slowest.Hosts, " - ")), format(slowest.Stats.Median), format(median)), true
+		textfmt.SanitizeNode(strings.Join(slowest.Hosts, " - ")), format(slowest.Stats.Median), format(median)), true
 }

@@ -37,7 +37,7 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 		}
 	}
 	if g, r, ok := nodes.slowest(); ok {
-		return fmt.Sprintf("straggler %s: intra takes %s, on the other nodes %s (%s %s)", textfmt.SanitizeCell(r.Hosts[g]),
+		return fmt.Sprintf("straggler %s: intra takes %s, on the other nodes %s (%s %s)", textfmt.SanitizeNode(r.Hosts[g]),
 			textfmt.Time(groupTime(r, g)), textfmt.Time(peerTime(r, g)), textfmt.SanitizeCell(r.Op), r.SizeText()), true
 	}
 	if probe := results[len(results)-1].Behind; probe != nil {

@@ -71,7 +71,7 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 	}
 	where := textfmt.SanitizeCell(worst.scope)
 	if worst.hosts != "" {
-		where = textfmt.SanitizeCell(worst.hosts)
+		where = textfmt.SanitizeNode(worst.hosts)
 	}
 	want, got := textfmt.Distinct(minimum, best[worst])
 	text := fmt.Sprintf("MISSED %s %s GB/s: %s reaches %s %s, %s less",
@@ -197,7 +197,7 @@ func describeTests(found []record.Finding) string {
 	for _, same := range sliceutil.GroupBy(found, func(f record.Finding) string { return f.Subject }) {
 		test := strings.ReplaceAll(textfmt.Sanitize(same[0].Subject, 120), ",", "")
 		named := sliceutil.Filter(same, func(f record.Finding) bool { return f.Node != "" })
-		if nodes := sliceutil.Map(named, func(f record.Finding) string { return textfmt.SanitizeCell(f.Node) }); len(nodes) > 0 {
+		if nodes := sliceutil.Map(named, func(f record.Finding) string { return textfmt.SanitizeNode(f.Node) }); len(nodes) > 0 {
 			test += " (" + textfmt.Some(sliceutil.Distinct(nodes)) + ")"
 		}
 		tests = append(tests, test)

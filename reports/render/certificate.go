@@ -239,7 +239,7 @@ type identityText struct {
 
 func newIdentityText(id record.Identity) identityText {
 	const maxIdentifiers = 128
-	out := identityText{Node: textfmt.SanitizeCell(id.Node)}
+	out := identityText{Node: textfmt.SanitizeNode(id.Node)}
 	for _, p := range id.Parts[:min(len(id.Parts), maxIdentifiers)] {
 		part, text := textfmt.SanitizeCell(p.Part), textfmt.Sanitize(p.Kind+" "+p.Value, 120)
 		if n := len(out.Parts); n > 0 && out.Parts[n-1].Label == part {

@@ -123,7 +123,7 @@ func newFailureText(f *record.Failure) failureText {
 	out.Identifiers = textfmt.SanitizeText(strings.Join(ids, "; "))
 	out.Cables = CablesText(f.Cables)
 	for _, c := range f.Equivalent {
-		out.Equivalent = append(out.Equivalent, record.NodeCommand{Node: textfmt.SanitizeCell(c.Node), Command: textfmt.Printable(c.Command)})
+		out.Equivalent = append(out.Equivalent, record.NodeCommand{Node: textfmt.SanitizeNode(c.Node), Command: textfmt.Printable(c.Command)})
 	}
 	return out
 }
@@ -183,7 +183,7 @@ func newNodeTable(t *record.NodeTable) *nodeTableText {
 	})
 	var rows []nodeRowText
 	for _, r := range sorted[:len(sorted)-out.More] {
-		row := nodeRowText{Node: textfmt.SanitizeCell(r.Node), Verdict: textfmt.SanitizeCell(string(r.Verdict)), Class: verdictClass(r.Verdict)}
+		row := nodeRowText{Node: textfmt.SanitizeNode(r.Node), Verdict: textfmt.SanitizeCell(string(r.Verdict)), Class: verdictClass(r.Verdict)}
 		for k, test := range out.Tests {
 			cell := nodeCellText{Value: "—"}
 			if k < len(r.Cells) && r.Cells[k] != nil {

@@ -197,7 +197,7 @@ func hostsSuffix(hosts []string) string {
 	if len(hosts) == 0 {
 		return ""
 	}
-	names := sliceutil.Map(hosts, textfmt.SanitizeCell)
+	names := sliceutil.Map(hosts, textfmt.SanitizeNode)
 	return ": " + textfmt.List(names, 8)
 }
 

@@ -349,7 +349,7 @@ func devicesTable(run []record.Result) *pageTable {
 		median := stats.Median(sliceutil.Map(byDevice[key], gbps))
 		slowest := slices.MinFunc(byDevice[key], func(a, b *record.Result) int { return cmp.Compare(gbps(a), gbps(b)) })
 		t.Rows = append(t.Rows, append(strings.Split(key, "\x00"),
-			textfmt.Rate(median), textfmt.Rate(gbps(slowest)), textfmt.SanitizeCell(slowest.Hosts[0])))
+			textfmt.Rate(median), textfmt.Rate(gbps(slowest)), textfmt.SanitizeNode(slowest.Hosts[0])))
 	}
 	return t
 }
@@ -364,5 +364,5 @@ func diagnosisSubject(d *record.Diagnosis) string {
 			about += "," + rest
 		}
 	}
-	return strings.TrimSpace(textfmt.SanitizeCell(d.Node) + " " + textfmt.Printable(about))
+	return strings.TrimSpace(textfmt.SanitizeNode(d.Node) + " " + textfmt.Printable(about))
 }

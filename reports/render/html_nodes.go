@@ -41,9 +41,9 @@ func pageAcceptances(all []conclusion.Acceptance, worst *conclusion.Acceptance) 
 			var names, unblamed []string
 			for _, n := range a.Nodes {
 				if n.Verdict == v && v == record.Fail && a.Unverified[n.Node] {
-					unblamed = append(unblamed, textfmt.SanitizeCell(n.Node))
+					unblamed = append(unblamed, textfmt.SanitizeNode(n.Node))
 				} else if n.Verdict == v {
-					names = append(names, textfmt.SanitizeCell(n.Node))
+					names = append(names, textfmt.SanitizeNode(n.Node))
 				}
 			}
 			p.addKind(names, pageNodes{Class: verdictClass(v), Word: string(v), Why: verdictAdvice(v, len(names))})
@@ -205,7 +205,7 @@ func pageTopologies(all []record.Topology) (out []pageTopology, more int) {
 			}
 			out, nodes = append(out, p), append(nodes, nil)
 		}
-		nodes[k] = append(nodes[k], textfmt.SanitizeCell(t.Node))
+		nodes[k] = append(nodes[k], textfmt.SanitizeNode(t.Node))
 	}
 	for i := range out {
 		out[i].Nodes = textfmt.Names(nodes[i])

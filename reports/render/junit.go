@@ -94,7 +94,7 @@ func junitRun(run []record.Result) junitSuite {
 		suite.Time = t.UTC().Format(time.RFC3339)
 	}
 	if hosts := run[0].Hosts; len(hosts) > 0 {
-		suite.Host = textfmt.SanitizeCell(hosts[0])
+		suite.Host = textfmt.SanitizeNode(hosts[0])
 	}
 	suite.Cases = sliceutil.Map(sliceutil.Pointers(record.Measurements(run)), junitCaseOf)
 	return suite

@@ -289,7 +289,7 @@ func devicesOf(m *record.Measurement) (devices []ncclDevice) {
 // shortHost cuts a host name at its first dot, as nccl-tests does. IP addresses stay whole. Spaces are replaced,
 // because parsers split at them.
 func shortHost(host string) string {
-	host = strings.ReplaceAll(textfmt.SanitizeCell(host), " ", "_")
+	host = strings.ReplaceAll(textfmt.SanitizeNode(host), " ", "_")
 	if net.ParseIP(host) == nil {
 		host, _, _ = strings.Cut(host, ".")
 	}

@@ -113,7 +113,7 @@ func shortNames(hosts []string) []string {
 	seen := map[string]bool{}
 	for _, h := range hosts {
 		short, _, _ := strings.Cut(h, ".")
-		out = append(out, textfmt.SanitizeCell(short))
+		out = append(out, textfmt.SanitizeNode(short))
 		seen[short] = true
 	}
 	if len(seen) < len(hosts) {

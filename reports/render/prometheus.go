@@ -203,8 +203,8 @@ func metricLabels(m *record.Measurement) []label {
 		add("predicted", "true")
 	}
 	if len(m.Pairs) == 1 {
-		add("from", m.Hosts[m.Pairs[0].A])
-		add("to", m.Hosts[m.Pairs[0].B])
+		labels = append(labels, label{"from", textfmt.SanitizeNode(m.Hosts[m.Pairs[0].A])})
+		labels = append(labels, label{"to", textfmt.SanitizeNode(m.Hosts[m.Pairs[0].B])})
 		add("rail", strconv.Itoa(m.Pairs[0].Rail))
 	}
 	return labels

@@ -113,7 +113,7 @@ func (t *TraceWriter) writeNames(l *record.RankTrace) error {
 	if !t.named[node] {
 		t.named[node] = true
 		if err := t.writeEvent(chromeEvent{Name: "process_name", Kind: "M", Node: l.Node,
-			Args: map[string]any{"name": "node " + textfmt.SanitizeCell(l.Host)}}); err != nil {
+			Args: map[string]any{"name": "node " + textfmt.SanitizeNode(l.Host)}}); err != nil {
 			return err
 		}
 	}

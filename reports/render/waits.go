@@ -38,7 +38,7 @@ func (s *resultTable) writeWaits(b *bytes.Buffer, term terminal.Terminal) error 
 					row = append(row, waitShare(seconds, w.Total()))
 				}
 			}
-			who := fmt.Sprintf("%d (%s)", m.Waits.Slowest.Rank, textfmt.SanitizeCell(m.Waits.Slowest.Host))
+			who := fmt.Sprintf("%d (%s)", m.Waits.Slowest.Rank, textfmt.SanitizeNode(m.Waits.Slowest.Host))
 			t.Rows, size = append(t.Rows, append(row, who)), ""
 		}
 	}

@@ -34,6 +34,9 @@ func Sanitize(s string, limit int) string {
 // SanitizeCell is Sanitize for a name or a table cell.
 func SanitizeCell(s string) string { return Sanitize(s, 40) }
 
+// SanitizeNode is Sanitize for the name of a node. Generated names are long, and may differ only near their end.
+func SanitizeNode(s string) string { return Sanitize(s, MaxHostName) }
+
 // SanitizeText is Sanitize for a sentence.
 func SanitizeText(s string) string { return Sanitize(s, 1000) }
 

@@ -89,7 +89,7 @@ func (c *Comparison) changeSentence(r row) string {
 	values := fmt.Sprintf("%s against %s", textfmt.PreciseRate(r.cells[1].Value), r.value(0))
 	for side, node := range r.nodes {
 		if slices.Contains(c.only[side], node) {
-			values += fmt.Sprintf(", but only %s has its worst node, %s", c.sides[side].Label, textfmt.SanitizeCell(node))
+			values += fmt.Sprintf(", but only %s has its worst node, %s", c.sides[side].Label, textfmt.SanitizeNode(node))
 		}
 	}
 	return fmt.Sprintf("%s in %s (%s)", change, r.name(), values)
