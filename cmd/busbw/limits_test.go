@@ -22,7 +22,7 @@ func statedLimits() [][3]string {
 		{"coordinator/document", "any YAML", "{maxDepth} levels of nesting; {maxKeys} keys in a mapping; {maxKeyBytes} bytes in a key; " +
 			"{maxTokens} keys, values and punctuation marks; no aliases"},
 		{"cmd/busbw", "a worker's settings", "{maxConfig B}"},
-		{"reports/textfmt", "a list of nodes", "{maxHostlistNames} names"},
+		{"reports/textfmt", "a list of nodes", "{MaxHostlistNames} names"},
 		{"cmd/busbw", "a file with such a list", "{maxHostFile B}"},
 		{"coordinator/plan", "a cluster description", "{maxYAML B}"},
 		{"coordinator/plan", "a plan", "{maxNodes} GPUs; {maxPerNode} in a node"},
