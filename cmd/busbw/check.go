@@ -52,8 +52,8 @@ func checkCommand() *cobra.Command {
 		Short: "Check one node or a whole cluster before measuring",
 		Long: `Check RDMA ports, PCIe, GPUs, GPUDirect and host settings. The source is this machine, a copy of
 another machine's files (--root), a cluster (--ssh or --join), or the saved output of other
-programs (--from). The checks change nothing and do not need root; a value that only root can read
-is reported as "unknown". The exit status is 3 if a check fails.
+programs (--from). The checks change nothing. ACS and a restricted kernel log are "unknown" without
+root or --sudo. The exit status is 3 if a check fails.
 
 Each node gets the status that busbw accept would give it for these checks: passed, failed (a fault
 of its own) or unverified. --format status prints a line "STATUS NAME REASON" for each, for scripts.
@@ -181,7 +181,8 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 		return nil, err
 	}
 	runner := []string{exe, agent.RunnerVerb}
-	o.Watch, o.KernelLog, o.Ethtool = f.watch, node.KernelLog(), rdma.InterfaceCounters
+	o.Watch, o.Ethtool = f.watch, rdma.InterfaceCounters
+	o.ReadPrivileged(ctx, check.AsCommand)
 	o.Settings = agent.Settings()
 	hold := node.StartHold(ctx, runner)
 	defer hold.Close()

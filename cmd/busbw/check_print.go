@@ -46,7 +46,7 @@ func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 	next := "" // shown if nothing failed
 	switch {
 	case !f.cluster.isLocal():
-		next = "busbw accept " + f.cluster.targetFlags() + f.profile.words()
+		next = withVariables("busbw accept " + f.cluster.targetFlags() + f.profile.words())
 	case len(shown) < len(found):
 		next = "--all lists the other findings"
 	}
@@ -67,6 +67,7 @@ func (f *checkFlags) unjudged(found []record.Finding) string {
 	c.AddUnjudged(capture.UnjudgedRest(found))
 	c.AddUnjudged(f.unjudgedInCaptures(found))
 	c.AddUnjudged(accept.DescribeLost(f.lostHosts))
+	c.AddUnjudged(conclusion.DescribeNeedsRoot(found))
 	return c.Unjudged
 }
 

@@ -98,7 +98,7 @@ func (c *clusterFlags) resolve(fl *pflag.FlagSet) error {
 	if err := c.applyEnvAndConfig(fl); err != nil {
 		return err
 	}
-	for _, name := range sshProgramFlags() {
+	for _, name := range append(sshProgramFlags(), "sudo") {
 		if fl.Changed(name) && c.source() != fromSSH {
 			return usageError{fmt.Errorf("--%s requires --ssh", name)}
 		}

@@ -93,6 +93,7 @@ func parseLocal(s string) (nodes, ranks int, err error) {
 // gather joins the cluster, or starts one on this machine, and waits for its
 // workers.
 func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluster, []cluster.Member, error) {
+	noteIgnoredPreloads(f.cluster.source(), errs)
 	if f.cluster.isLocal() {
 		nodes, ranks, err := parseLocal(f.local)
 		if err != nil {

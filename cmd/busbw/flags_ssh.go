@@ -21,12 +21,14 @@ import (
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/nccl/tuner"
+	"busbw/worker/node"
 )
 
 // sshFlags say where and how a command starts its workers.
 type sshFlags struct {
 	hosts            sshHosts
 	command, program string
+	sudo             bool
 	hasRanks         bool     // -g or --ranks replaces the slots
 	minHosts         int      // --nodes
 	only             []string // --only
@@ -43,6 +45,7 @@ func (s *sshFlags) add(fl *pflag.FlagSet) {
 	fl.Var(&s.hosts, "ssh", "start the workers on these hosts through ssh: gpu[01-16], a:8,b:8 with slots, or ./HOSTFILE")
 	fl.StringVar(&s.command, "ssh-command", "", "the ssh program with its options, such as 'ssh -p 2222' (default ssh)")
 	fl.StringVar(&s.program, "ssh-program", "", "path of a busbw that the hosts of --ssh have (default: they get a copy of this one)")
+	fl.BoolVar(&s.sudo, "sudo", false, "with --ssh: let the checks read ACS and the kernel log through sudo -n")
 }
 
 // words returns the flags, quoted for a shell.
@@ -53,6 +56,9 @@ func (s *sshFlags) words() string {
 	}
 	if s.program != "" {
 		text += " --ssh-program " + textfmt.ShellQuote(s.program)
+	}
+	if s.sudo {
+		text += " --sudo"
 	}
 	return text
 }
@@ -98,7 +104,7 @@ func (c *clusterFlags) checkSSH(fl *pflag.FlagSet) error {
 
 func (c *clusterFlags) sshOptions(errs io.Writer) (o ssh.Options, err error) {
 	o = ssh.Options{Installed: c.ssh.program, EveryGPU: c.command == record.AcceptVerb, Ports: c.ports(),
-		Timeout: cmp.Or(c.joinWait, defaultWait), Errs: errs}
+		Timeout: cmp.Or(c.joinWait, defaultWait), Errs: errs, Sudo: c.ssh.sudo, DriverVariables: node.DriverVariables()}
 	for _, h := range c.hostsToStart() {
 		if c.ssh.hasRanks {
 			h.Slots = 0

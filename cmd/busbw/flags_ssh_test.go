@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"maps"
 	"strings"
 	"testing"
 
@@ -35,11 +36,11 @@ func TestNextCommandKeepsSSH(t *testing.T) {
 	clitest.WriteFile(t, file, "\ufeff# new nodes\r\nme@n1 slots=8\r\nme@n2 slots=8 # the last")
 	f := &runFlags{caseFlags: newCaseFlags()}
 	cmd := f.newCommand()
-	args := []string{"--ssh", file, "--ssh", "x", "--ssh-command", "ssh -p 2222", "--ssh-program", "/opt/busbw", "--iface", "ib0"}
+	args := []string{"--ssh", file, "--ssh", "x", "--ssh-command", "ssh -p 2222", "--ssh-program", "/opt/busbw", "--sudo", "--iface", "ib0"}
 	if err := errors.Join(cmd.ParseFlags(args), f.cluster.resolve(cmd.Flags())); err != nil {
 		t.Fatal(err)
 	}
-	const want = "busbw pairs --ssh me@n1:8,me@n2:8,x --ssh-command 'ssh -p 2222' --ssh-program /opt/busbw --iface ib0"
+	const want = "busbw pairs --ssh me@n1:8,me@n2:8,x --ssh-command 'ssh -p 2222' --ssh-program /opt/busbw --sudo --iface ib0"
 	if got := f.command("pairs"); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
@@ -74,5 +75,23 @@ func TestMpirunWarning(t *testing.T) {
 		if strings.HasSuffix(got, "busbw run --output 'a b' --ssh HOSTS") != c.warns {
 			t.Errorf("%v: %q", c.env, got)
 		}
+	}
+}
+
+func TestOnlyTheCommandLineAllowsSudo(t *testing.T) {
+	refused(t, "--sudo requires --ssh", "check", "--sudo")
+	if restoreFlags(&measure.Manifest{Flags: map[string][]string{"ssh": {"a"}, "sudo": {"true"}}}, sweepCommand().Flags()) == nil {
+		t.Error("a file has set --sudo")
+	}
+}
+
+func TestSSHForwardsTheVariablesOfDrivers(t *testing.T) {
+	want := map[string]string{"CUDA_DEVICE_ORDER": "PCI_BUS_ID", "MLX5_SCATTER_TO_CQE": "0", "IBV_FORK_SAFE": "1", "RDMAV_FORK_SAFE": ""}
+	for name, value := range want {
+		t.Setenv(name, value)
+	}
+	t.Setenv("SLINGSHOT_VNIS", "1024")
+	if o, err := new(clusterFlags).sshOptions(nil); err != nil || !maps.Equal(o.DriverVariables, want) {
+		t.Errorf("%v, %v", o.DriverVariables, err)
 	}
 }

@@ -54,10 +54,10 @@ func commonFlags(cmd *cobra.Command) []string {
 	return strings.Fields(map[string]string{
 		"busbw run": "ssh join secret-file nodes op minbytes maxbytes stepfactor ngpus engine profile scope " +
 			"algo sizes nodelist local format output",
-		"busbw accept": "ssh join secret-file nodes profile network only expect soak output",
+		"busbw accept": "ssh sudo join secret-file nodes profile network only expect soak output",
 		"busbw sweep":  "ssh join secret-file nodes ngpus engine env op split scope minbytes maxbytes sizes budget format output resume",
 		"busbw pairs":  "ssh join secret-file nodes from profile network min only format",
-		"busbw check":  "ssh join secret-file from profile network all format",
+		"busbw check":  "ssh sudo join secret-file from profile network all format",
 		"busbw link":   "ssh join secret-file test bytes all ib-dev use_cuda min format",
 		"busbw watch":  "ssh join secret-file from soak every output",
 		"busbw plan":   "profile network like nodes op sizes what-if example format",
@@ -136,7 +136,7 @@ func hideFlags(fl *pflag.FlagSet, names ...string) {
 
 // connectionFlags returns the flags that say how to reach the workers, and which.
 func connectionFlags() []string {
-	return []string{"ssh", "ssh-command", "ssh-program", "join", "secret-file", "nodes", "nodelist", "exclude", "wait", "wait-busy",
+	return []string{"ssh", "ssh-command", "ssh-program", "sudo", "join", "secret-file", "nodes", "nodelist", "exclude", "wait", "wait-busy",
 		"local", "ranks", "advertise", "iface", "bind", "data-ports", "config"}
 }
 

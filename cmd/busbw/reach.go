@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 
+	"busbw/coordinator/settings"
 	"busbw/reports/textfmt"
 )
 
@@ -42,14 +43,26 @@ func (c *clusterFlags) withLauncher(command string) string {
 	if remedy, rest, ok := strings.Cut(command, "; then busbw "); ok {
 		return remedy + "; then " + c.withLauncher("busbw "+rest)
 	}
-	if c.source() != fromSlurm || !strings.HasPrefix(command, "busbw ") || strings.HasPrefix(command, "busbw report ") ||
+	if !strings.HasPrefix(command, "busbw ") || strings.HasPrefix(command, "busbw report ") ||
 		strings.HasPrefix(command, "busbw profile ") {
 		return command
+	}
+	if c.source() != fromSlurm {
+		return withVariables(command)
 	}
 	if strings.HasPrefix(command, "busbw check ") {
 		command = strings.Replace(command, " "+c.slurmFlags, "", 1)
 	}
-	return c.step.Srun() + " " + command
+	return withVariables(c.step.Srun() + " " + command)
+}
+
+// withVariables puts this command's NCCL variables before another. They may have been typed for this one alone.
+func withVariables(command string) string { return settings.Assignments() + command }
+
+// withSetting puts NAME=VALUE before a result of withLauncher, in place of this command's value.
+func withSetting(setting, command string) string {
+	name, _, _ := strings.Cut(setting, "=")
+	return setting + " " + settings.WithoutAssignment(command, name)
 }
 
 // targetFlags returns the flags for the measured nodes, including local workers.

@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"busbw/reports/terminal"
+)
 
 // A suggested command has all the cluster flags of the current one.
 func TestReach(t *testing.T) {
@@ -17,5 +21,19 @@ func TestReach(t *testing.T) {
 	}
 	if got, want := f.cluster.withLauncher("repair it; then busbw pairs"), "repair it; then "+srun+" busbw pairs"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+func TestNextCommandKeepsVariablesButNoSecrets(t *testing.T) {
+	for name, value := range map[string]string{
+		"NCCL_IB_HCA": "=mlx5_0:1,mlx5_1", "FI_PROVIDER": "a; b", "NCCL_P2P_DISABLE": "0", "LD_PRELOAD": "/a/libnccl-net.so /b/libnccl.so.2",
+		"NCCL_API_TOKEN": "secret", "NCCL_URL": "https://me:secret@host/", "NCCL_A;b": "1",
+	} {
+		t.Setenv(name, value)
+	}
+	const want = "NCCL_P2P_DISABLE=1 FI_PROVIDER='a; b' NCCL_IB_HCA='=mlx5_0:1,mlx5_1' LD_PRELOAD=/b/libnccl.so.2 busbw run --ssh a"
+	got := withSetting("NCCL_P2P_DISABLE=1", new(clusterFlags).withLauncher("busbw run --ssh a"))
+	if _, unbroken, _ := terminal.FindCommand("set NCCL_ALGO=Ring; " + got); got != want || unbroken != want {
+		t.Errorf("got  %s\nkept %s\nwant %s", got, unbroken, want)
 	}
 }

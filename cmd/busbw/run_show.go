@@ -174,7 +174,7 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 	again := f.cluster.withLauncher(strings.TrimSpace(f.command("run") + " " + f.testFlags))
 	switch {
 	case general == conclusion.NextWithoutP2P || errors.Is(end, measure.ErrHungInP2P):
-		return conclusion.WithoutP2P + " " + again
+		return withSetting(conclusion.WithoutP2P, again)
 	case general == conclusion.NextResume && nothingWorked:
 		return conclusion.NextCorrect
 	case general == conclusion.NextResume:
@@ -190,7 +190,7 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 	case general == verdict.NextPeerSweep:
 		general = f.command("sweep") + verdict.PeerSweepFlags
 	case general == conclusion.NextNetwork:
-		return conclusion.WithoutMNNVL + " " + again
+		return withSetting(conclusion.WithoutMNNVL, again)
 	case general == "":
 		general = "busbw report --plot " + textfmt.ShellQuote(got.Stored.Path) + f.profile.words()
 	}

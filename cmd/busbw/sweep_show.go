@@ -150,17 +150,16 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do
 			c.Next = "sweep again without --launches: busbw then runs as many as a verdict needs"
 		default:
-			c.Next = "busbw sweep --resume " + textfmt.ShellQuote(s.Dir)
+			c.Next = measure.ResumeSweepCommand(s.Dir)
 		}
 		err = c.Write(out)
 	}
 	switch {
 	case errors.Is(end, context.Canceled):
-		end = fmt.Errorf("interrupted: continue with busbw sweep --resume %s", textfmt.ShellQuote(s.Dir))
+		end = fmt.Errorf("interrupted: continue with %s", measure.ResumeSweepCommand(s.Dir))
 	case end != nil || c.Failed():
 	case !s.HasComparison():
-		end = fmt.Errorf("no setting was compared with another: continue with busbw sweep --resume %s and a larger --budget",
-			textfmt.ShellQuote(s.Dir))
+		end = fmt.Errorf("no setting was compared with another: continue with %s and a larger --budget", measure.ResumeSweepCommand(s.Dir))
 	case t != nil && t.AllFailed():
 		end = errors.New("no setting was compared with the baseline, because all failed")
 	case t != nil && t.LacksBaseline():

@@ -13,6 +13,8 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/ssh"
 	"busbw/worker/agent"
+	"busbw/worker/check"
+	"busbw/worker/check/sudo"
 )
 
 const (
@@ -60,9 +62,17 @@ func serveParent(ctx context.Context, stop context.CancelFunc, parent *ssh.Paren
 	if err := errors.Join(err, order.Apply()); err != nil {
 		return err
 	}
+	access := check.WithoutSudo
+	if order.Sudo {
+		access = check.WithSudo
+		if err := sudo.Try(ctx); err != nil {
+			parent.ReportSudoFailure(err)
+			return err
+		}
+	}
 	return agent.Serve(ctx, agent.Options{
 		Secret: secret, Seeds: order.Seeds, Ports: order.Ports, Want: cluster.AddrPreference{Reached: ssh.ReachedAddress()},
 		Slots: agent.Slots{Count: order.Slots, EveryGPU: order.EveryGPU}, Name: order.Name, Version: version,
-		Log: logger(os.Stderr, slog.LevelError), Out: io.Discard, Lease: lease, Ready: parent.Announce,
+		Log: logger(os.Stderr, slog.LevelError), Out: io.Discard, Lease: lease, Ready: parent.Announce, Access: access,
 	})
 }

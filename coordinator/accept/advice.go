@@ -60,9 +60,11 @@ func (in *Input) conclude(r *Report) {
 	if !in.isRetest() {
 		c.AddUnjudged(DescribeLost(in.LostHosts))
 	}
+	c.AddUnjudged(r.unreadWithoutRoot())
 	a.unjudged = c.Unjudged
 	if len(r.Passing()) > 0 {
-		c.AddUnjudged(textfmt.OneLine(textfmt.List(r.Gaps, 1)))
+		others := r.gapsOf(slices.DeleteFunc(r.findingsWith(record.Unknown), conclusion.NeedsRoot))
+		c.AddUnjudged(textfmt.OneLine(textfmt.List(others, 1)))
 	}
 	if c.Unjudged != "" {
 		c.Nodes += "; " + conclusion.PartlyJudged

@@ -209,3 +209,15 @@ func TestCertificateGivesBothLevels(t *testing.T) {
 		t.Error(covered)
 	}
 }
+
+func TestChecksThatNeedRootAreNamed(t *testing.T) {
+	in := copiesOf([]string{"a", "b", "c"})
+	unread := func(id, node string) record.Finding {
+		return record.Finding{ID: id, Node: node, Verdict: record.Unknown, State: record.NeedsRoot, Remedy: "add --sudo"}
+	}
+	in.Findings = append(in.Findings, unread(findingid.PCIeACS, "a"), unread(findingid.PCIeACS, "c"), unread(findingid.GPUXid, "c"))
+	const want = "ACS on a, c, and Xids in the kernel log on c: add --sudo"
+	if r := Judge(in); len(r.NotExamined) == 0 || r.NotExamined[0] != want || r.advice.unjudged != want {
+		t.Errorf("certificate %q, screen %q", r.NotExamined, r.advice.unjudged)
+	}
+}

@@ -406,7 +406,9 @@ func mergeStages(stages []Stage) (out []Stage) {
 
 // gaps lists what the acceptance did not verify: skipped stages that were applicable, and unknown findings with
 // their number of nodes.
-func (r *Report) gaps() (out []string) {
+func (r *Report) gaps() []string { return r.gapsOf(r.findingsWith(record.Unknown)) }
+
+func (r *Report) gapsOf(unknown []record.Finding) (out []string) {
 	for _, s := range mergeStages(r.Stages) {
 		if s.isIncomplete() {
 			out = append(out, fmt.Sprintf("%s: %s", s.Name, cmp.Or(s.Why, "not completed")))
@@ -415,7 +417,7 @@ func (r *Report) gaps() (out []string) {
 	type key struct{ id, subject, got string }
 	of := map[key]int{}
 	var order []key
-	for _, f := range r.findingsWith(record.Unknown) {
+	for _, f := range unknown {
 		if r.repeatsStage(f) {
 			continue
 		}

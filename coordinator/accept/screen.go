@@ -64,7 +64,8 @@ func (r *Report) newScreen() *Screen {
 	}
 	s.addCauses(r.Causes)
 	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }
-	s.addUnknowns(r.withoutCauses(slices.DeleteFunc(r.findingsWith(record.Unknown), isConsequence)))
+	unknown := slices.DeleteFunc(r.findingsWith(record.Unknown), conclusion.NeedsRoot) // the closing lines name those
+	s.addUnknowns(r.withoutCauses(slices.DeleteFunc(unknown, isConsequence)))
 	s.addDriverMessages(r.Nodes)
 	for _, stage := range mergeStages(r.Stages) {
 		if stage.isIncomplete() {

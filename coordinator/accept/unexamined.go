@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -57,6 +58,9 @@ func (off RDMAOff) unexamined() string {
 
 // addUnexamined says what no test has covered. These are not findings, because they affect no verdict.
 func (in *Input) addUnexamined(r *Report) {
+	if unread := r.unreadWithoutRoot(); unread != "" { // the screen has it in its closing lines
+		r.NotExamined = append(r.NotExamined, unread)
+	}
 	if ports := in.TestedPorts(); len(ports) > 0 {
 		in.addSwitchPorts(r, ports)
 		r.leaveUnexamined("optics", "light levels and bit error rates; busbw check --from reads the output of mlxlink")
@@ -86,6 +90,10 @@ func (in *Input) addUnexamined(r *Report) {
 	if slices.ContainsFunc(in.Topologies, hasNVIDIA) {
 		r.leaveUnexamined("DCGM's tests", "GPU memory, tensor cores and full power; run dcgmi diag -r 3 on every node")
 	}
+}
+
+func (r *Report) unreadWithoutRoot() string {
+	return conclusion.DescribeNeedsRoot(r.findingsWith(record.Unknown))
 }
 
 // CountersRestarted reports whether f says that the error counters of a node's GPUs may have restarted between two readings.

@@ -118,7 +118,7 @@ func (a *acceptRun) lacksAllNamedNodes() bool {
 func (a *acceptRun) report(began time.Time) (*AcceptResult, error) {
 	judged := &AcceptResult{Report: accept.Judge(a.input), Dir: a.opts.Out, results: a.input.Results}
 	judged.Seconds = time.Since(began).Seconds()
-	judged.AdaptCommands(a.opts.AdaptCommand)
+	judged.AdaptCommands(withoutFailedVariables(a.opts.AdaptCommand, a.input.Findings))
 	return judged, judged.writeFiles()
 }
 

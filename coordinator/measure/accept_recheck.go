@@ -69,7 +69,7 @@ func addNewFindings(first, later []record.Finding, when string) []record.Finding
 	for _, f := range later {
 		_, known := index[keyOf(f)]
 		passed, hadPassed := index[key{node: f.Node, id: f.ID, subject: f.Subject, verdict: record.Pass}]
-		isNotable := f.Verdict == record.Fail || f.Verdict == record.Warn || conclusion.IsDriverMessage(f)
+		isNotable := f.Verdict == record.Fail || f.Verdict == record.Warn || conclusion.IsDriverMessage(f) || conclusion.NeedsRoot(f)
 		ownTrace := f.ID == findingid.GPUClocks // the driver's utilization lags, so a GPU that has become idle seems busy and slow
 		if known || !isNotable || ownTrace || f.State == record.ByDesign {
 			continue

@@ -39,7 +39,7 @@ func (s *SweepResult) confirmation(t *compare.Tuning) (c SweepResult, dir string
 
 // readConfirmation gives t.Advice its stored outcome.
 func (s *SweepResult) readConfirmation(t *compare.Tuning) error {
-	t.Advice.Resume = "busbw sweep --resume " + textfmt.ShellQuote(s.Dir)
+	t.Advice.Resume = ResumeSweepCommand(s.Dir)
 	if !s.Manifest.Confirms {
 		t.Advice.Outcome, t.Advice.Why = compare.Unplanned, "the release that began this sweep did not measure its advice"
 		return nil
@@ -186,4 +186,9 @@ func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped boo
 		return false, err
 	}
 	return false, nil
+}
+
+// ResumeSweepCommand returns the command that continues the sweep in dir. The manifest has its variables, but no preloaded library.
+func ResumeSweepCommand(dir string) string {
+	return settings.PreloadAssignment() + "busbw sweep --resume " + textfmt.ShellQuote(dir)
 }

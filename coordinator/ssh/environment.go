@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"errors"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -17,9 +18,13 @@ const connectionName = "SSH_CONNECTION"
 
 // forwardedVariables returns the variables that choose libraries and GPUs. ssh activates no environment and loads no module.
 // NCCL's variables travel with each job.
-func forwardedVariables() map[string]string {
+func forwardedVariables(ofDrivers map[string]string) map[string]string {
 	set := map[string]string{}
-	for _, name := range []string{settings.LibraryPathName, "VIRTUAL_ENV", "CONDA_PREFIX", "PYTHONUSERBASE", "CUDA_VISIBLE_DEVICES"} {
+	maps.Copy(set, ofDrivers)
+	if library, _ := settings.PreloadedNCCL(); library != "" {
+		set[settings.PreloadName] = library
+	}
+	for _, name := range []string{settings.LibraryPathName, "VIRTUAL_ENV", "CONDA_PREFIX", "PYTHONUSERBASE"} {
 		if value := os.Getenv(name); value != "" {
 			set[name] = value
 		}

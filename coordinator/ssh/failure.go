@@ -23,6 +23,7 @@ const (
 	Stalled                  // the host fell silent, or the connection ended after the login
 	NoDirectory              // there is no place for the copy
 	CannotRun                // the program does not run there
+	NoSudo                   // a read through sudo failed
 	NoWorker                 // the program ran, and reported an error
 	Unreachable              // the worker runs, but this machine cannot connect to it
 )
@@ -39,6 +40,7 @@ func (c Cause) Remedy() string {
 		Stalled:     "check that ssh can run a command there, and that the home directory and the GPU driver respond",
 		NoDirectory: "make room in one of them, or " + installed,
 		CannotRun:   "run a busbw that was built for the nodes, or " + installed,
+		NoSudo:      "allow the two commands of busbw's SECURITY.md with NOPASSWD, or omit --sudo",
 		NoWorker:    "correct that on the node",
 		Unreachable: "run the command on one of the nodes; behind a firewall, add --data-ports 7950-7999 and open that range",
 	}[c]

@@ -79,6 +79,8 @@ func (h *handshake) answer(ctx context.Context, m message) (io.Reader, *Failure)
 	case m.kind == saysNowhere:
 		return nil, h.fail(NoDirectory,
 			"no place for busbw: ~/.cache/busbw and /tmp/busbw-UID are full, read-only, noexec, or open to other users")
+	case m.kind == saysNoSudo:
+		return nil, h.fail(NoSudo, lastLine(m.text))
 	case m.kind == saysHello:
 		h.isRunning = true
 		if h.endCopy != nil { // the GPU driver may take many seconds

@@ -26,6 +26,7 @@ type Order struct {
 	Ports    cluster.Ports     `json:"ports"`
 	Dir      string            `json:"dir,omitempty"` // the command's working directory
 	Env      map[string]string `json:"env,omitempty"`
+	Sudo     bool              `json:"sudo,omitempty"` // the checks may use it; nothing but an order allows that
 }
 
 // Ready is the answer of a worker that listens.
@@ -54,8 +55,9 @@ const (
 	saysSend    messageKind = "send"  // with a file's name and an offset; it expects a chunk
 	saysNowhere messageKind = "nowhere"
 	// From the worker.
-	saysHello messageKind = "hello" // it expects an Order
-	saysReady messageKind = "ready" // with a Ready
+	saysHello  messageKind = "hello"   // it expects an Order
+	saysReady  messageKind = "ready"   // with a Ready
+	saysNoSudo messageKind = "no-sudo" // with the reason
 
 	answerCopy = "copy"
 	answerLook = "look" // again, because another host may share the directory
@@ -110,6 +112,11 @@ func (p *Parent) Announce(self cluster.Member, gossip netip.AddrPort) {
 	ready.HostName, _ = os.Hostname() // optional
 	text, _ := json.Marshal(ready)    // cannot fail
 	fmt.Fprintf(p.out, "\n%s%s %s\n", marker, saysReady, text)
+}
+
+// ReportSudoFailure answers an order with Sudo that this host does not allow.
+func (p *Parent) ReportSudoFailure(err error) {
+	fmt.Fprintf(p.out, "\n%s%s %v\n", marker, saysNoSudo, err)
 }
 
 // AwaitStop returns true when the command asks the worker to stop, and false if the connection ends first.

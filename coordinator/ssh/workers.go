@@ -29,9 +29,12 @@ type Options struct {
 	Plugin    string   // its tuner plugin; "" if there is none
 	Installed string   // a busbw that the hosts have; "": they get a copy
 	EveryGPU  bool     // see Order
+	Sudo      bool     // likewise
 	Ports     cluster.Ports
 	Timeout   time.Duration // how long a host may be silent during its start
 	Errs      io.Writer     // receives progress and notes
+
+	DriverVariables map[string]string // for every worker
 }
 
 // Workers are the workers that Start has started. They run until Close, or until this process ends.
@@ -95,7 +98,7 @@ func Start(ctx context.Context, o Options) (*Workers, error) {
 func prepare(o Options) (w *Workers, err error) {
 	w = &Workers{options: o, logins: make(chan struct{}, maxLogins), retries: make(chan struct{}, maxRetries)}
 	w.all = sliceutil.Map(o.Hosts, func(h Host) *worker { return &worker{Host: h} })
-	w.order = Order{Secret: cluster.NewKey(), EveryGPU: o.EveryGPU, Ports: o.Ports, Env: forwardedVariables()}
+	w.order = Order{Secret: cluster.NewKey(), EveryGPU: o.EveryGPU, Ports: o.Ports, Sudo: o.Sudo, Env: forwardedVariables(o.DriverVariables)}
 	w.order.Dir, _ = os.Getwd() // without one, the workers stay at home
 	if _, err := exec.LookPath(w.command()[0]); err != nil {
 		return nil, fmt.Errorf("%w; install OpenSSH's client, or name it with --ssh-command", err)
@@ -146,7 +149,7 @@ func (w *Workers) startEach(ctx context.Context, workers []*worker, onThisMachin
 	var all sync.WaitGroup
 	for _, x := range workers {
 		// Many nodes cannot log in to themselves. But another user or command may lead elsewhere, as into a container.
-		isDirect := onThisMachine && x.User == "" && w.options.Command == nil
+		isDirect := onThisMachine && x.User == "" && keepsDestination(w.options.Command)
 		all.Go(func() { w.start(ctx, x, isDirect) })
 	}
 	done := make(chan struct{})

@@ -56,15 +56,28 @@ func nextWord(text string, quotes bool) (word, rest string) {
 	return text[:end], strings.TrimLeft(text[end:], " ")
 }
 
-// cutCommand returns the command at the start of text, if there is one, and the text after it. Findings are stored as
-// sentences, so the command is found by its form: from a program's name, or a variable of NCCL before it, to the end of the clause.
-func cutCommand(text string) (command, rest string) {
-	name, rest := nextWord(text, false)
-	if isSetting := strings.HasPrefix(name, "NCCL_") && strings.Contains(name, "=") && !strings.ContainsAny(name, ",;:)"); isSetting {
-		if command, after := cutCommand(rest); command != "" {
-			return name + " " + command, after
+// skipAssignments returns text without the words NAME=VALUE at its start. One that ends a clause is a part of the sentence.
+func skipAssignments(text string) string {
+	const maxAssignments = 300 // keeps the search of a text linear
+	for range maxAssignments {
+		plain, _ := nextWord(text, false)
+		name, _, hasValue := strings.Cut(plain, "=")
+		if !hasValue || !strings.Contains(name, "_") || name[0] < 'A' || name[0] > 'Z' {
+			break
 		}
+		word, rest := nextWord(text, true)
+		if strings.ContainsAny(word[len(word)-1:], ",;:)") {
+			break
+		}
+		text = rest
 	}
+	return text
+}
+
+// cutCommand returns the command at the start of text, if there is one, and the text after it. Findings are stored as
+// sentences, so the command is found by its form: from a program's name, or the variables before it, to the end of the clause.
+func cutCommand(text string) (command, rest string) {
+	name, rest := nextWord(skipAssignments(text), false)
 	subcommands, ok := programs(strings.TrimLeft(name, "(`"))
 	second, _ := nextWord(rest, false)
 	if !ok || subcommands != nil && !slices.Contains(subcommands, strings.TrimRight(second, ",;:.)`")) {

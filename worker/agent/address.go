@@ -13,6 +13,7 @@ import (
 // applyDefaults completes the variables of a spec: with the command's --iface, and then with the node's own. It reports
 // whether it has passed over an optional --iface that this node lacks.
 func applyDefaults(p *launch.Spec) (lacksIface bool, err error) {
+	applyPreloadedNCCL(p)
 	if p.Iface.Optional && !cluster.HasInterface(p.Iface.Names) {
 		p.Iface, lacksIface = launch.Iface{}, true
 	}

@@ -143,7 +143,8 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	if again {
 		a.awaitRunner(caller)
 	}
-	o := check.Options{Watch: watch, Gbps: gbps, KernelLog: node.KernelLog(), Since: since, Ranks: a.self.Ranks}
+	o := check.Options{Watch: watch, Gbps: gbps, Since: since, Ranks: a.self.Ranks}
+	o.ReadPrivileged(r.Context(), a.opts.Access)
 	o.Settings = launch.ApplyPortSettings(Settings(), q)
 	o.Ethtool, o.DataInterface = rdma.InterfaceCounters, a.dataInterface(q)
 	o.InheritedMemlock = a.inheritedMemlock

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/coordinator/cluster"
+	"busbw/worker/check"
 	"busbw/worker/node"
 )
 
@@ -50,9 +51,10 @@ type Options struct {
 	ExitAfter time.Duration
 
 	// These are for a worker that ssh has started.
-	Slots Slots // apply if Ranks is 0
-	Lease *Lease
-	Ready func(self cluster.Member, gossip netip.AddrPort) // called once it listens
+	Slots  Slots // apply if Ranks is 0
+	Lease  *Lease
+	Access check.Access
+	Ready  func(self cluster.Member, gossip netip.AddrPort) // called once it listens
 }
 
 // Slots are the ranks that a host list gives a node.

@@ -26,6 +26,13 @@ func runnerEnvironment(p launch.Spec) []string {
 	return node.Environment(set)
 }
 
+// applyPreloadedNCCL gives a job that names no library the NCCL in the worker's own LD_PRELOAD.
+func applyPreloadedNCCL(p *launch.Spec) {
+	if library, _ := settings.PreloadedNCCL(); library != "" && p.NCCL != nil && p.NCCL[settings.LibraryName] == "" {
+		p.NCCL[settings.LibraryName] = library
+	}
+}
+
 // maxLoggedVariables limits the bytes of a job's variables in the log.
 const maxLoggedVariables = 64 << 10
 

@@ -50,6 +50,8 @@ type Options struct {
 	InheritedMemlock *uint64
 
 	Ethtool func(netdev string) (rdma.Counters, error) // reads a driver's statistics; nil for a copy of a node's files
+
+	privileged *privileged // set by ReadPrivileged
 }
 
 // snapshot holds what several checks need, so that it is read only once.

@@ -40,6 +40,9 @@ func (s *snapshot) readKernelLog() (log string, from judge.Origin) {
 	if s.opts.KernelLog != "" {
 		return sinceLastBoot(s.opts.KernelLog), "kernel log"
 	}
+	if p := s.opts.privileged; p != nil && p.logErr != nil {
+		return "", "" // a file has the same errors in another form, so they would count as new
+	}
 	for _, name := range kernelLogFiles {
 		if log = s.readFile(name); log != "" {
 			return sinceLastBoot(log), judge.Origin("/" + name)
@@ -90,6 +93,7 @@ func checkKernelLog(s *snapshot) []record.Finding {
 	if log == "" {
 		f := newFinding(findingid.GPUXid, "kernel log", record.Unknown, "the kernel log cannot be read")
 		f.Remedy = "run as root, or allow unprivileged access (kernel.dmesg_restrict=0)"
+		s.opts.privileged.markUnread(&f)
 		return []record.Finding{f}
 	}
 	var out []record.Finding

@@ -116,7 +116,7 @@ func (s *snapshot) readDevice(t topo.Device, kind judge.Kind) judge.PCI {
 	d.Speed, d.MaxSpeed, d.Width, d.MaxWidth = t.Now.GTs, t.Max.GTs, t.Now.Lanes, t.Max.Lanes
 	d.Fatal, d.NonFatal, d.Correctable = s.readAERTotal(dir, "aer_dev_fatal", "TOTAL_ERR_FATAL"),
 		s.readAERTotal(dir, "aer_dev_nonfatal", "TOTAL_ERR_NONFATAL"), s.readAERTotal(dir, "aer_dev_correctable", "TOTAL_ERR_COR")
-	parseConfigSpace(&d, []byte(s.readFile(path.Join(dir, "config"))))
+	parseConfigSpace(&d, s.readConfigSpace(t.Address))
 	return d
 }
 
@@ -195,7 +195,7 @@ func (s *snapshot) devicesBehind(bridge string) (out []record.Device) {
 }
 
 func checkACS(s *snapshot) []record.Finding {
-	out := judge.ACS(s.devicesOfKind(judge.Bridge), s.pci, s.paths)
+	out := s.markDenied(judge.ACS(s.devicesOfKind(judge.Bridge), s.pci, s.paths))
 	gpus := len(s.devicesOfKind(judge.GPU))
 	for i, f := range out {
 		switch {
@@ -211,7 +211,7 @@ func checkACS(s *snapshot) []record.Finding {
 	return out
 }
 
-func checkTransfers(s *snapshot) []record.Finding { return judge.PCIeTransfers(s.pci) }
+func checkTransfers(s *snapshot) []record.Finding { return s.markDenied(judge.PCIeTransfers(s.pci)) }
 
 // excuseGuest changes unknown to n/a in a virtual machine, where only the host can know.
 func (s *snapshot) excuseGuest(fs []record.Finding) []record.Finding {

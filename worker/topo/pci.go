@@ -41,6 +41,9 @@ const pciDevices = "sys/bus/pci/devices"
 
 var addressPattern = lazyregexp.New(`^[0-9a-f]{4,8}:[0-9a-f]{2}:[0-9a-f]{2}\.[0-7]$`)
 
+// IsAddress reports whether text names a PCI function as sysfs does.
+func IsAddress(text string) bool { return addressPattern.MatchString(text) }
+
 // Addresses returns the sorted addresses of a machine's PCI functions.
 func Addresses(root fs.FS) ([]string, error) {
 	es, err := fs.ReadDir(root, pciDevices)
