@@ -242,7 +242,7 @@ func TestHalvedHistoryKeepsAbsences(t *testing.T) {
 	if err := file.write(records...); err != nil {
 		t.Fatal(err)
 	}
-	w := &watcher{recorder: recorder{driftMonitor: newDriftMonitor(t.Output()), file: file, size: store.BudgetOf(records)}}
+	w := &watcher{recorder: recorder{launcher: &launcher{}, driftMonitor: newDriftMonitor(t.Output()), file: file, size: store.BudgetOf(records)}}
 	if err := w.limitHistory(); err != nil {
 		t.Fatal(err)
 	}
