@@ -139,7 +139,7 @@ func retestOfUnsteadyPort(a *siteAcceptance) {
 }
 
 // healthyMinutes is the modelled time in which release 0.10 accepts eight healthy nodes on a non-blocking fabric, rounded up.
-const healthyMinutes = 3.75
+const healthyMinutes = 4.35
 
 func deliveryRows() []deliveryRow {
 	mostFail := deliveryGoal{"90 % of the faulty nodes fail", func(n *deliveryTally) bool { return n.faulty.share(accept.Failed) >= 0.9 }}

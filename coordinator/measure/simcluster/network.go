@@ -55,6 +55,8 @@ type transfer struct {
 	queuePairs    int // of each flow
 	inGPU, onNCCL bool
 	from, to      time.Duration // since the delivery started
+	// leafLoad is the traffic that leaves each leaf, in ports, if the flows are only a sample of it. It may be nil.
+	leafLoad map[int]float64
 }
 
 // A site is a delivery whose clock runs.
@@ -119,6 +121,9 @@ func (s *site) fabricShares(t *transfer) map[flow]float64 {
 		for _, spine := range spines { // a slow queue pair does not hold up the others
 			up, down := s.uplinksOf(f, spine)
 			share -= max(0, 1-s.uplinkPorts()/max(load[up], load[down])) / float64(len(spines))
+		}
+		if t.leafLoad != nil {
+			share = min(1, s.uplinkPorts()/t.leafLoad[s.LeafOf(f.from)])
 		}
 		shares[f] = share
 	}

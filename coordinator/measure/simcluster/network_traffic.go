@@ -100,7 +100,7 @@ func (s *session) caseTransfer(groups [][]int) *transfer {
 		s.traffic.native = routes{}
 	}
 	t := &transfer{routes: s.traffic.native, queuePairs: channels * site.QueuePairs, inGPU: s.current.Islands != nil,
-		from: site.now(), to: site.now() + collectiveWindow}
+		from: site.now(), to: site.now() + collectiveWindow, leafLoad: s.allToAllLoad(groups)}
 	if s.current.NCCL != nil {
 		t.routes, t.inGPU, t.onNCCL = s.traffic.nccl, true, true
 	}
@@ -135,14 +135,11 @@ func (s *session) allToAllLoad(groups [][]int) map[int]float64 {
 // timesOnNetwork returns the seconds of the current case in each group, whose slowest flow sets the pace.
 func (s *session) timesOnNetwork(groups [][]int) (seconds []float64) {
 	site := s.cluster.site
-	shares, load := site.shares(s.caseTransfer(groups)), s.allToAllLoad(groups)
+	shares := site.shares(s.caseTransfer(groups))
 	for _, g := range groups {
 		share := between(site.random, 1-testNoise, 1)
 		for _, f := range s.flowsOf(g) {
 			share = min(share, shares[f])
-			if ports := load[site.LeafOf(f.from)]; ports > 0 {
-				share = min(share, site.uplinkPorts()/ports)
-			}
 		}
 		seconds = append(seconds, caseLatency+s.healthyTime(g)/share)
 	}
