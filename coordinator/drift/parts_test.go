@@ -22,6 +22,7 @@ type soak struct {
 	port   func(round, node, rail int) float64
 	inside func(round, node int) float64
 	path   func(round, a, b int) float64 // may be nil
+	global func(round int) float64       // the collective between the nodes; may be nil
 }
 
 // slowParts returns what the findings name: "n2 mlx5_1:1", "n2 paths", "n2 inside", or for all nodes " inside" and " ".
@@ -43,6 +44,9 @@ func (s soak) slowParts() []string {
 			if s.path != nil {
 				slowest = max(slowest, s.path(round, n, (n+1)%s.nodes))
 			}
+		}
+		if s.global != nil {
+			slowest = max(slowest, s.global(round))
 		}
 		intra.Seconds = []float64{slices.Max(intra.RankP50)}
 		l.Add("intra", intra)
@@ -70,7 +74,9 @@ func (s soak) slowParts() []string {
 		if f.OfPaths {
 			part = "paths"
 		}
-		named[f.Node+" "+part] = true
+		if !f.OfPorts {
+			named[f.Node+" "+part] = true
+		}
 	}
 	return slices.Sorted(maps.Keys(named))
 }

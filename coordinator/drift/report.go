@@ -29,6 +29,8 @@ type Finding struct {
 	Share  float64  `json:"-"` // the fraction of its earlier rate that the part kept, at worst
 	// OfPaths means that Ports stayed fast with some partners, so that the cause is beyond their switch ports.
 	OfPaths bool `json:"-"`
+	// OfPorts means that no part was slow in just the same rounds, but the ports of other findings lost as much meanwhile.
+	OfPorts bool `json:"-"`
 
 	ofCases bool // What names groups of cases, not a part
 }
@@ -83,6 +85,7 @@ func (l *Log) Judge() *Report {
 		lasting, brief := l.slowPartsOf(kind)
 		parts, spiky = append(parts, lasting...), append(spiky, brief...)
 	}
+	inPairs := slices.Concat(parts, spiky)
 	nodes, ofMost := l.inside.judge(len(l.at))
 	parts = append(parts, nodes...)
 	groups := sliceutil.Distinct(sliceutil.Map(l.cases, func(f *caseSeries) string { return f.group }))
@@ -108,6 +111,7 @@ func (l *Log) Judge() *Report {
 			parts = append(parts, l.partsSlowDuring(s.when)...)
 		}
 		found, parts = l.findingsOfCases(s, parts, 0)
+		l.markIfOfPorts(&found[0], s, inPairs)
 		r.Findings = append(r.Findings, found...)
 	}
 	if len(ofMost) > 0 && !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Inside && f.Node == "" }) {
@@ -116,6 +120,7 @@ func (l *Log) Judge() *Report {
 	}
 	for _, s := range short {
 		found, spiky = l.findingsOfCases(s, spiky, len(s.when))
+		l.markIfOfPorts(&found[0], s, inPairs)
 		r.Findings = append(r.Findings, found...)
 	}
 	for _, p := range parts { // parts that slowed no collective, or when only pairs were measured
@@ -270,10 +275,7 @@ func (l *Log) findingsOfCases(s slowdown, parts []slowPart, times int) (out []Fi
 }
 
 func (l *Log) withPart(f Finding, p slowPart) Finding {
-	f.Node, f.Inside, f.OfPaths, f.Share = p.node, p.inside, p.ofPaths, 1
-	for _, x := range p.intervals {
-		f.Share = min(f.Share, 1/x.Factor)
-	}
+	f.Node, f.Inside, f.OfPaths, f.Share = p.node, p.inside, p.ofPaths, lowestShare(p.intervals)
 	for _, rail := range p.rails {
 		f.Ports = textfmt.AppendUnique(f.Ports, l.ports[nodeRail{p.node, rail}])
 	}

@@ -178,6 +178,9 @@ func soakFindings(r *drift.Report, load time.Duration) (out []record.Finding) {
 	}
 	seen := map[part]bool{}
 	for _, f := range r.Findings {
+		if f.OfPorts { // those fail, and it says nothing against the other nodes
+			continue
+		}
 		for _, x := range slowdownFindings(&f) {
 			x.Evidence = []record.Evidence{{From: "soak", Value: fmt.Sprintf("%s over %s", textfmt.Count(r.Rounds, "round"), over)}}
 			if r.Shared {
