@@ -446,6 +446,11 @@ func sharedFaultBehind(p *problem, shared []*fault) *fault {
 			if root.collective != nil && root.collective.cause == p.collective.cause {
 				return f
 			}
+		case p.finding.ID == findingid.Oversubscription && root.culprit == nil: // no slow collective causes it
+			isNamed := root.collective != nil && root.collective.cause == sharedUplinks
+			if isNamed && p.finding.Verdict == record.Warn {
+				return f
+			}
 		case p.finding.ID == findingid.Data:
 			if root.finding.ID == findingid.Data && root.finding.Node == p.finding.Node {
 				return f

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -26,6 +27,8 @@ type slowCollective struct {
 	sweep  string // the command that tells the two causes apart
 
 	link *wrongLink // for ncclOrFabric, if NCCL's log shows the cause; then there is no sweep
+
+	sharing *pairs.Sharing // for sharedUplinks
 }
 
 // A wrongLink says that NCCL used a slower link than the one for which a limit is.
@@ -54,16 +57,23 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 	in.findMissingNVLS(out)
 	in.findBlocksOnWrongLinks(out)
 	hasSlowPart := map[string]bool{} // by node; "" is the fabric
+	exceedsRatio := false
 	for i := range failed {
 		f := &failed[i]
 		isInNode := f.ID == findingid.Limit && !f.Measured.Network && out[collectiveKeyOf(f)] == nil
-		if isInNode || findingid.Of(f.ID).Scope.OfPorts {
+		if f.ID == findingid.Oversubscription {
+			exceedsRatio = true
+		} else if isInNode || findingid.Of(f.ID).Scope.OfPorts {
 			for _, node := range append(slices.Clip(f.Nodes), f.Node) {
 				hasSlowPart[node] = hasSlowPart[node] || node != "" || len(f.Nodes) == 0
 			}
 		}
 	}
-	if in.Pairs != nil && len(in.Pairs.Good) > 0 && !hasSlowPart[""] {
+	if in.Pairs == nil || len(in.Pairs.Good) == 0 || hasSlowPart[""] {
+		return out
+	}
+	in.findBlocksBehindUplinks(out, hasSlowPart)
+	if !exceedsRatio {
 		in.findSlowBlocks(out, hasSlowPart)
 	}
 	return out
@@ -89,6 +99,26 @@ func (in *Input) findBlocksOnWrongLinks(out map[collectiveKey]*slowCollective) {
 			out[key] = sockets
 		case b.channels.OnlyRDMA() && b.Limit.Domain == profile.InsideDomain:
 			out[key] = network
+		}
+	}
+}
+
+// findBlocksBehindUplinks adds the blocks that miss a limit, but would meet it if the measured oversubscription were stated.
+func (in *Input) findBlocksBehindUplinks(out map[collectiveKey]*slowCollective, hasSlowPart map[string]bool) {
+	s := in.Pairs.Sharing
+	if s == nil {
+		return
+	}
+	stated, wouldFail := *in, map[collectiveKey]bool{}
+	stated.MaxOversubscription = s.RoundedRatio()
+	for _, b := range JudgeBlocks(stated) {
+		wouldFail[newCollectiveKey(b.Limit.Describe(), b.Hosts)] = b.Failed
+	}
+	for _, b := range JudgeBlocks(*in) {
+		key := newCollectiveKey(b.Limit.Describe(), b.Hosts)
+		hasOtherCause := out[key] != nil || slices.ContainsFunc(b.Hosts, func(host string) bool { return hasSlowPart[host] })
+		if b.Failed && !wouldFail[key] && !hasOtherCause {
+			out[key] = &slowCollective{cause: sharedUplinks, sharing: s}
 		}
 	}
 }
@@ -139,6 +169,13 @@ func (d *slowCollective) text() (cause, remedy string) {
 	if d.cause == missingNVLS {
 		return "NVLS (NVLink SHARP) is switched off or not working: this is the rate of rings", profile.NVLSRemedy
 	}
+	if d.cause == sharedUplinks {
+		remedy = d.sharing.Advice()
+		if len(d.sharing.Groups) == 0 { // colliding routes look like that
+			remedy += " and routing, and try a higher NCCL_IB_QPS_PER_CONNECTION"
+		}
+		return "the fabric (" + d.sharing.Summary() + ")", remedy
+	}
 	if d.link != nil {
 		return "NCCL used " + d.link.used + " instead of " + d.link.wanted, d.link.remedy
 	}
@@ -150,6 +187,9 @@ func (d *slowCollective) text() (cause, remedy string) {
 func (d *slowCollective) evidence() (out []string) {
 	if d.link != nil {
 		return []string{"NCCL's log shows channels over " + d.link.used}
+	}
+	if d.cause == sharedUplinks {
+		return []string{"the block meets the limit for a fabric with the ratio that the pairs have measured"}
 	}
 	if d.cause == ncclOrFabric {
 		return []string{fmt.Sprintf("no block of this size reaches the limit (%d measured)", d.blocks)}

@@ -27,6 +27,7 @@ const (
 	missingNVLS
 	ringsAmongNVLS // the same, but shown by the node's peers and not by a limit
 	ncclOrFabric
+	sharedUplinks
 
 	unsteadyPort
 	portBecameSlow

@@ -69,7 +69,7 @@ func (d *diagnosis) text() (cause, remedy string) {
 	case noNVLink:
 		return "NVLink is not used at all, because of a setting or the topology that NCCL sees",
 			"run again without the overrides, and check nvidia-smi topo -m inside the container"
-	case missingNVLS, ncclOrFabric:
+	case missingNVLS, ncclOrFabric, sharedUplinks:
 		return d.collective.text()
 	case ringsAmongNVLS:
 		return "NVLS (NVLink SHARP) is switched off or not working on this node: this is the rate of rings", d.onNCCL.remedy()

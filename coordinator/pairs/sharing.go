@@ -27,8 +27,10 @@ type Sharing struct {
 	Groups        []Group  `json:"groups,omitempty"`    // absent if they were not found
 	Ungrouped     []string `json:"ungrouped,omitempty"` // nodes whose group is unknown
 
-	hasLeaves     bool // the user has listed the leaf switches
-	timesMessages bool // the pairs timed single messages, so their rates can add up to more than the uplink carries
+	hasLeaves         bool // the user has listed the leaf switches
+	timesMessages     bool // the pairs timed single messages, so their rates can add up to more than the uplink carries
+	hasReliableGroups bool // see grouping.reliable
+	lightPairs        int  // that can run at once without contention
 }
 
 // Group is a set of nodes that share an uplink on each rail.
@@ -61,6 +63,7 @@ func (c *contention) worstSharing(expected float64) *Sharing {
 func (c *contention) sharing(expected float64) *Sharing {
 	s := &Sharing{Verdict: record.Warn, AloneGBps: c.alone, TogetherGBps: c.together, Ratio: c.alone / c.together, Expected: expected}
 	s.hasLeaves, s.timesMessages = len(leavesOf(c.t.Leaf)) > 1, !c.t.streamed
+	s.lightPairs, s.hasReliableGroups = c.lightPairs(), c.groups != nil && c.groups.reliable
 	if c.groups != nil {
 		c.describeGroups(s)
 	}
@@ -117,6 +120,15 @@ func (c *contention) describeGroups(s *Sharing) {
 	if 3*nodes >= len(c.t.Nodes)-len(s.Ungrouped)-1 {
 		s.BisectionGBps = gbps
 	}
+}
+
+// RoundedRatio returns the ratio as a user would state it.
+func (s *Sharing) RoundedRatio() float64 { return math.Round(10*s.Ratio) / 10 }
+
+// Advice returns what to do about a ratio that was not stated.
+func (s *Sharing) Advice() string {
+	return fmt.Sprintf("if the fabric is built that way, state it with --max-oversubscription %g; otherwise check its uplinks",
+		s.RoundedRatio())
 }
 
 // formatRatio formats a ratio such as 1.5:1.
@@ -194,8 +206,7 @@ func (s *Sharing) finding() record.Finding {
 	case s.Verdict == record.Fail:
 		f.Remedy = "check that all uplinks of these switches are up at their full rate, and that the routes use them all"
 	case s.Verdict == record.Warn:
-		f.Remedy = fmt.Sprintf("if the fabric is built that way, state it with --max-oversubscription %s; otherwise check its uplinks",
-			strings.TrimSuffix(formatRatio(s.Ratio), ":1"))
+		f.Remedy = s.Advice()
 	}
 	return f
 }
