@@ -17,6 +17,7 @@ type PairRounds struct {
 	Tester   *PairTester                            // from NewPairTester; nil: one for Bench, Request and Bytes that streams in host memory
 	Bytes    int64                                  // per bandwidth test
 	Rounds   int                                    // rounds of disjoint pairs; 0: all
+	Schedule [][][2]int                             // the rounds of Measure; nil: those of pairs.Rounds
 	Limits   func(link, memory string) pairs.Limits // absolute limits for a link and memory type
 	Leaf     []string                               // leaf switch of each node; nil: unknown
 	Deadline time.Time                              // no measurement starts after it
@@ -42,7 +43,10 @@ var ErrBudget = errors.New("the time budget ran out before all rounds were measu
 
 // Measure runs the rounds. It returns partial results along with an error.
 func (p *PairRounds) Measure(ctx context.Context) (all []record.Result, err error) {
-	rounds := pairs.Rounds(len(p.Bench.Nodes), p.Rounds)
+	rounds := p.Schedule
+	if rounds == nil {
+		rounds = pairs.Rounds(len(p.Bench.Nodes), p.Rounds)
+	}
 	ways := []Direction{Forward, Reverse, Both}
 	for i, round := range rounds {
 		// Latency comes first. It runs in host memory, so a dead link ends the launch before it can look like a

@@ -44,8 +44,10 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 		return nil, &skipError{fmt.Sprintf("pair tests need two nodes that can run %s, found %d", path, len(able)), false}
 	}
 	others := without(members, able)
-	p := a.newPairRun(path, a.file)
-	p.limits = a.pairLimits
+	p, err := a.newPairRun(path, a.file)
+	if err != nil {
+		return nil, err
+	}
 	p.opts.withoutMNNVL = len(a.racksWithPorts(able)) > 0
 	left, err := a.measurePairsOnPorts(ctx, p, able, true)
 	a.input.Table, a.input.Pairs, a.input.PairCaveats = p.table, p.report, p.caveats
@@ -96,9 +98,14 @@ func (a *acceptRun) pairPath(members []cluster.Member) dataPath {
 	return nativeInHost
 }
 
-func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
-	p := &pairRun{launcher: a.launcher, opts: a.opts.PairTests, req: a.req, file: file}
-	p.limits = func(_, _ string) pairs.Limits { return pairs.Limits{} }
+// newPairRun returns a pair test with the limits of the acceptance, which it stores for busbw pairs --from.
+func (a *acceptRun) newPairRun(path dataPath, file *resultFile) (*pairRun, error) {
+	stored, err := PairOptions{PairTests: a.opts.PairTests, Profile: a.opts.Profile}.storedLimits()
+	if err != nil {
+		return nil, err
+	}
+	stored = cmp.Or(stored, &record.PairLimits{})
+	p := &pairRun{launcher: a.launcher, opts: a.opts.PairTests, req: a.req, file: file, limits: a.pairLimits, unstored: stored}
 	p.opts.Engine = record.NativeEngine
 	switch path {
 	case nativeInHost:
@@ -106,13 +113,24 @@ func (a *acceptRun) newPairRun(path dataPath, file *resultFile) *pairRun {
 	case onNCCL:
 		p.opts.Engine = record.NCCLEngine
 	}
-	return p
+	return p, nil
+}
+
+// compareOnly replaces the limits of the acceptance by l, which has no bandwidths, for a path to which they do not apply.
+func (p *pairRun) compareOnly(l pairs.Limits) {
+	p.limits = func(_, _ string) pairs.Limits { return l }
+	p.shared, p.unstored = l.Shared, &record.PairLimits{Oversubscription: l.Oversubscription}
 }
 
 func (a *acceptRun) pairLimits(link, memory string) pairs.Limits {
 	limits := a.opts.Limits(a.opts.Profile, link, memory)
-	limits.LineGBps = a.opts.Profile.InterfaceGbps(a.input.Topologies, a.dataInterfaces()) / 8
+	limits.LineGBps = a.interfaceGBps()
 	return limits
+}
+
+// interfaceGBps returns the line rate that the nodes' data interfaces should have, or 0.
+func (a *acceptRun) interfaceGBps() float64 {
+	return a.opts.Profile.InterfaceGbps(a.input.Topologies, a.dataInterfaces()) / 8
 }
 
 // dataInterfaces returns the network interface that carries each host's data over TCP.
@@ -134,8 +152,8 @@ func (a *acceptRun) dataInterfaces() map[string]string {
 func (a *acceptRun) pairsInHost(ctx context.Context, members, partners []cluster.Member, sameLink bool) error {
 	all := slices.Concat(members, partners[:min(len(partners), hostPartners)])
 	report, left, err := a.extraPairs(ctx, all, nativeInHost, "pairs-host.jsonl.zst", func(p *pairRun) {
-		if sameLink {
-			p.limits = a.pairLimits
+		if !sameLink {
+			p.compareOnly(pairs.Limits{})
 		}
 	})
 	for _, f := range pairFindings(left, report) {
@@ -159,17 +177,20 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	// With queue pairs, a node passes only if RDMA writes have cleared its ports. Without them, the pair stage used TCP.
 	overRDMA := !slices.ContainsFunc(members, func(m cluster.Member) bool { return !a.abilities[m.ID].QueuePairs })
 	wereTooFew := a.input.Pairs != nil && len(a.input.Pairs.Levels) > 0 && a.input.Pairs.Levels[0].TooFewNodes()
+	inOneRack := a.areOneRack(members)
+	limits := pairs.Limits{PortsTested: overRDMA && !wereTooFew, UnlikeRails: a.file.hardware.Slots != nil,
+		Oversubscription: a.pairLimits(record.LinkNCCL, "cuda").Oversubscription}
+	if isOnSameLinks := a.pairsOverRDMA && !inOneRack; isOnSameLinks && a.input.Pairs != nil {
+		limits.Shared = a.input.Pairs.Sharing
+	}
 	report, left, err := a.extraPairs(ctx, members, onNCCL, "pairs-nccl.jsonl.zst", func(p *pairRun) {
-		p.limits = func(_, _ string) pairs.Limits {
-			return pairs.Limits{PortsTested: overRDMA && !wereTooFew, UnlikeRails: a.file.hardware.Slots != nil}
-		}
+		p.compareOnly(limits)
 		p.opts.Rounds = min(ncclPairRounds, cmp.Or(p.opts.Rounds, ncclPairRounds))
 		p.opts.noLongRounds = true
 	})
 	if report != nil && report.LongRounds() > 0 {
 		a.steadiness.inDoubt = true
 	}
-	inOneRack := a.areOneRack(members)
 	for _, f := range pairFindings(left, report) {
 		if inOneRack {
 			a.explainDetached(&f)
@@ -197,8 +218,12 @@ func (a *acceptRun) extraPairs(
 		return nil, members, err
 	}
 	defer closeKeepingError(file, &err)
-	p := a.newPairRun(path, file)
+	p, err := a.newPairRun(path, file)
+	if err != nil {
+		return nil, members, err
+	}
 	adjust(p)
+	p.unstored.Rounds = p.opts.Rounds
 	left, err = a.measurePairsOnPorts(ctx, p, members, false)
 	a.reportWrongPairs(file.wrong, name)
 	return p.report, left, err

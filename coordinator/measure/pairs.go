@@ -212,6 +212,7 @@ type pairRun struct {
 	limits   func(link, memory string) pairs.Limits
 	file     *resultFile
 	unstored *record.PairLimits // for the next record
+	shared   *pairs.Sharing     // the links for which the pairs must not compete; may be nil
 
 	// inspect is called after each test, and may be nil. Its error ends the launch, and the test does not count.
 	inspect func(*bench.Bench, *record.Result) error
@@ -278,18 +279,22 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		}
 	}
 	rounds := p.opts.roundsFor(len(nodes))
+	schedule := pairs.Rounds(len(nodes), rounds)
+	if p.shared != nil {
+		schedule = p.shared.QuietRounds(hosts, rounds)
+	}
 	tester, err := bench.NewPairTester(ctx, b, p.req, p.opts.Bytes)
 	if err != nil {
 		return err
 	}
 	tester.MatchLimits(p.limits)
 	fmt.Fprintf(p.Errs, "pairs of %s: %s; %s\n",
-		textfmt.Count(len(nodes), "node"), textfmt.Count(len(pairs.Rounds(len(nodes), rounds)), "round"), tester)
+		textfmt.Count(len(nodes), "node"), textfmt.Count(len(schedule), "round"), tester)
 	p.interfaces = b.InterfaceLines()
 	for _, line := range p.interfaces {
 		fmt.Fprintln(p.Errs, line)
 	}
-	p.announceTurns(tester, pairs.Rounds(len(nodes), rounds))
+	p.announceTurns(tester, schedule)
 	p.caveats = slices.Clone(tester.Warnings)
 	leaf, note := p.opts.Leaves.For(p.named(hosts))
 	if note != "" {
@@ -311,7 +316,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		fmt.Fprintln(p.Errs, "pairs: measuring long rounds, to find ports that are slow only at times")
 	})
 	test := &bench.PairRounds{
-		Bench: b, Request: p.req, Tester: tester, Bytes: p.opts.Bytes, Rounds: rounds,
+		Bench: b, Request: p.req, Tester: tester, Bytes: p.opts.Bytes, Rounds: rounds, Schedule: schedule,
 		Limits: p.limits, Leaf: leaf, Deadline: p.deadline, LongRounds: p.opts.LongRounds, NoLongRounds: p.opts.noLongRounds,
 		Record: func(r record.Result, expected int) error {
 			if r.LongRound {

@@ -23,6 +23,8 @@ type Limits struct {
 	Oversubscription float64
 	// PortsTested means that another test judges the ports, so a pair is slow only if its place in the fabric cannot explain it.
 	PortsTested bool
+	// Shared has the shared links that another test has found, or is nil. The pairs avoid them, and do not survey them again.
+	Shared *Sharing
 	// LineGBps is the line rate of interfaces for which no source has a limit; 0 if unknown. A few nodes pass by reaching it.
 	LineGBps float64
 	// Slots has the NICs with other limits.

@@ -36,6 +36,9 @@ func Survey(t *Table, l Limits, measure MeasureFunc) error {
 	}
 	l = t.forMeans(l)
 	s := &survey{t, measure, rand.New(rand.NewPCG(1, 2))} // seeded, so that a run can be repeated
+	if l.Shared != nil {
+		return s.repeatSlowRounds(l)
+	}
 	if err := s.loadUplinks(); err != nil {
 		return err
 	}
