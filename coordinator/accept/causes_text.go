@@ -332,9 +332,9 @@ func (p *problem) subject() string {
 	return strings.TrimSuffix("port of "+pairs.RailName(c.Rails[0])+", "+c.Side, ", ")
 }
 
-// isMinor reports whether a cause is the warning of a check that keeps no node from passing.
+// isMinor reports whether a cause is the warning of a check that keeps no node from passing, and casts no doubt on what was measured.
 func (c *Cause) isMinor() bool {
-	return c.Verdict == record.Warn && isHealthCheck(c.ID) && c.ID != findingid.GPUProcesses
+	return c.Verdict == record.Warn && isHealthCheck(c.ID) && c.ID != findingid.GPUProcesses && c.ID != findingid.OtherPorts
 }
 
 // checkName returns the id of a minor cause in parentheses, without which "GPU 0: off" would alarm a reader.

@@ -110,9 +110,11 @@ func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 	b.ncclWire, b.ncclHow = least*float64(len(nodes)), how
 	rates := lineRates(nodes, likelyPortsOfNCCL, maxMTU)
 	b.ncclLine = lowestRate(rates)
-	line := "NIC line rate for NCCL: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, allowed, maxMTU))
-	return append([]string{line}, b.deviceLines("warning on", nodes, describeRivals)...)
+	return []string{"NIC line rate for NCCL: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, allowed, maxMTU))}
 }
+
+// RivalWarnings names the ports that NCCL may use in this launch, although they are not data ports.
+func (b *Bench) RivalWarnings() []string { return b.deviceLines("on", b.opened, describeRivals) }
 
 func describeRivals(n *launch.OpenReply) string {
 	if !n.Bootstrap.OnRDMA {

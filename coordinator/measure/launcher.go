@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -31,7 +32,8 @@ type launcher struct {
 	printed        *launch.Failure   // the last one that progress lines have quoted
 	yields         bool              // launches yield to any other command
 	interfaceNotes []string          // printed so far; see bench.NCCLInterfaceNotes
-	header         []string          // header lines of the last launch
+	warnedOfRivals bool
+	header         []string // header lines of the last launch
 
 	deadline time.Time // of pairs and accept: no measurement starts after it
 	isStrict bool      // failed launches and confirmations do not move the deadline
@@ -94,11 +96,23 @@ func (l *launcher) launchOnce(
 	if l.header, err = b.Open(ctx, session, req); err != nil {
 		return err
 	}
+	l.warnOfRivals(b)
 	l.noteInterface(b)
 	err = do(ctx, b)
 	l.noteInterface(b)
 	l.known, l.knownFor = b.Calibration, slices.Clone(members)
 	return err
+}
+
+// warnOfRivals prints the warnings about NCCL's ports, for the first launch that has any.
+func (l *launcher) warnOfRivals(b *bench.Bench) {
+	if l.warnedOfRivals {
+		return
+	}
+	for _, text := range b.RivalWarnings() {
+		fmt.Fprintln(l.Errs, "busbw: warning:", text)
+		l.warnedOfRivals = true
+	}
 }
 
 // noteInterface prints each note about NCCL's interface once.
