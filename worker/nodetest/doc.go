@@ -23,6 +23,11 @@
 // On SmallPlatforms, tests type what a new user would, and then each next command that busbw prints. All must succeed.
 // With -defaults, they add no flags that save time.
 //
+// # An untidy site
+//
+// A site has network namespaces, a real sshd, an ordinary user, an interface that leads nowhere and a storage adapter
+// (site_test.go). The README's commands run there on the fake NCCL, and the real one chooses its own network.
+//
 // # Timing model
 //
 // testdata/model gives the fake driver and the fake libibverbs a shared, modelled clock and counters. Copies, kernels

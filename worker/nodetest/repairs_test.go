@@ -200,9 +200,7 @@ func followAdvice(t *testing.T, dir string) (command string, a acceptance) {
 func TestFromTheRepairToTheSignature(t *testing.T) {
 	for name, restartsWorker := range map[string]bool{"a port down": false, "row remapping pending": false, "a GPU fallen off the bus": true} {
 		t.Run(name, func(t *testing.T) {
-			if !*allPlatforms && name != "a port down" {
-				t.Skip("repeats the test with another fault: -all-platforms runs it")
-			}
+			requireAllPlatforms(t) // CI has TestUntidySite
 			f, r := faults()[slices.IndexFunc(faults(), func(f fault) bool { return f.name == name })], aftermaths()[name]
 			p, dir := platform(f.on), t.TempDir()
 			machines := []*Machine{New(p, 1), New(p, 2), r.broken(f, 3)}
