@@ -144,4 +144,7 @@ func storageServer(rate string) *Platform {
 }
 
 // advisedPorts returns the assignment of NCCL_IB_HCA that an output advises, or "".
-func advisedPorts(out string) string { return regexp.MustCompile(`NCCL_IB_HCA='\S+'`).FindString(out) }
+// One that a printed command only keeps is no advice.
+func advisedPorts(out string) string {
+	return strings.TrimPrefix(regexp.MustCompile(`set NCCL_IB_HCA='\S+'`).FindString(oneLine(out)), "set ")
+}
