@@ -14,6 +14,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
@@ -21,8 +22,11 @@ import (
 	"busbw/worker/capture"
 )
 
-// maxShown is the number of records that import prints. --output gets all of them.
-const maxShown = 20000
+// The numbers of records that import prints. --output gets all of them.
+const (
+	maxShown      = 20000   // of one file
+	maxShownOfAll = 1 << 18 // as many as a directory may have, so that its grid is complete
+)
 
 func importCommand() *cobra.Command {
 	format, output := "table", ""
@@ -31,6 +35,7 @@ func importCommand() *cobra.Command {
 		Use:   "import FILE…",
 		Short: "Read the logs of nccl-tests, rccl-tests, perftest and gloo's benchmark",
 		Long: `Convert the output of other benchmarks into results. "-" reads standard input.
+A directory stands for the logs in it.
 
 Supported: nccl-tests and rccl-tests of every version (text, JSON, CSV or Markdown),
 perftest (text or JSON), the OSU micro-benchmarks, gloo's benchmark, and the dumps of
@@ -75,6 +80,13 @@ communicator, an RDMA port or work request failed, or a limit of --profile was m
 }
 
 func importFiles(out, errs io.Writer, files []string, format, output string, profile *profile.Profile) (err error) {
+	logs, leftOut, err := inputs.Expand(files) // before the output, which may be in one of the directories
+	for _, line := range leftOut {
+		warn(errs, []string{line})
+	}
+	if err != nil {
+		return err
+	}
 	im := importer{out: out, errs: errs, format: format, profile: profile}
 	if output != "" {
 		if im.stored.file, err = store.Create(output); err != nil {
@@ -86,12 +98,12 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 			}
 		}()
 	}
-	for _, name := range files {
+	for _, name := range logs {
 		if err := im.read(name); err != nil {
 			return err
 		}
 	}
-	if im.empty == len(files) {
+	if im.empty == len(logs) {
 		return fmt.Errorf("%s: nothing to import", strings.Join(files, ", "))
 	}
 	return im.show(files, output)
@@ -104,7 +116,8 @@ type importer struct {
 	profile   *profile.Profile // may be nil
 	stored    recordStore
 
-	shown    []record.Result // the first maxShown
+	shown    []record.Result // the first maxShown of each file
+	first    int             // the index in shown at which the current file begins
 	more     int             // the number of records beyond them
 	unshown  []record.Result // those of them that the conclusion needs
 	ends     imports.Ends
@@ -115,7 +128,7 @@ type importer struct {
 }
 
 func (im *importer) add(r record.Result) error {
-	if len(im.shown) < maxShown {
+	if len(im.shown) < min(im.first+maxShown, maxShownOfAll) {
 		im.shown = append(im.shown, r)
 		return im.stored.add(r)
 	}
@@ -129,7 +142,7 @@ func (im *importer) add(r record.Result) error {
 
 // read imports one file, and describes its runs.
 func (im *importer) read(name string) error {
-	first := len(im.shown)
+	im.first = len(im.shown)
 	var log capture.BenchmarkLog
 	text, err := imports.TeeFile(name, &log, im.add)
 	if text == nil {
@@ -137,7 +150,7 @@ func (im *importer) read(name string) error {
 	}
 	err = errors.Join(err, im.stored.flush(text))
 	if im.format == fmtutil.JSONFormat { // it is read like a results file
-		text.MarkFailed(im.shown[first:])
+		text.MarkFailed(im.shown[im.first:])
 	}
 	if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
 		im.empty++

@@ -47,7 +47,7 @@ func statedLimits() [][3]string {
 		{"reports/store", "JSON of `check`, `topo` or `accept`", "{maxAttachmentBytes B}; {maxFindings} findings"},
 		{"reports/imports/parser", "one test in a benchmark log", "{MaxRows} rows; {MaxRanks} ranks; {MaxHosts} hosts"},
 		{"reports/imports", "a line of a benchmark log", "{maxLine B}; the rest is ignored"},
-		{"reports/inputs", "a directory for `report`", "{maxReportFiles} files"},
+		{"reports/inputs", "a directory for `report`", "{maxReportFiles} results files; or {maxLogFiles} logs, with the records of one results file"},
 	}
 }
 

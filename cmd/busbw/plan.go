@@ -277,7 +277,7 @@ func hasResults(name string) bool {
 	return err == nil && len(file.Results) > 0
 }
 
-// readMeasurements reads the results of --like: files, logs and the directories of acceptances.
+// readMeasurements reads the results of --like: files, logs and directories.
 func readMeasurements(errs io.Writer, names []string) (all []record.Result, err error) {
 	for _, name := range names {
 		load := imports.Load
@@ -285,13 +285,16 @@ func readMeasurements(errs io.Writer, names []string) (all []record.Result, err 
 			load = func(dir string) (imports.Loaded, error) { return inputs.Load([]string{dir}) }
 		}
 		file, err := load(name)
+		warn(errs, file.Warnings)
 		if err != nil {
 			return nil, err
 		}
 		if len(file.Results) == 0 {
 			return nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
 		}
-		warn(errs, file.Warnings)
+		if failure := file.Ends.Failure(file.Results); failure != "" {
+			warn(errs, []string{name + ": a job failed (see busbw report): " + textfmt.SanitizeText(failure)})
+		}
 		if gap := conclusion.PathGapsOf(file.Results).RDMA; gap != "" {
 			warn(errs, []string{name + " does not measure " + gap + ": what is fitted to it holds only for TCP"})
 		}

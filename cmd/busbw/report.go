@@ -27,9 +27,9 @@ func reportCommand() *cobra.Command {
 		Short: "Render stored results in any format",
 		Long: `Render the results of one or more runs. FILE is a results file of busbw (JSON
 lines, plain or zstd), or the log of another benchmark (see busbw import --help).
-"-" reads standard input. A directory of busbw accept or sweep stands for its
-files. Several acceptances each get a conclusion, and the worst sets the exit
-status.
+"-" reads standard input. A directory stands for its results files, or else for
+its logs. Tests on several numbers of nodes are shown as a grid. Several
+acceptances each get a conclusion, and the worst sets the exit status.
 
 FILE may also be the JSON output of busbw check, topo or accept. The html page
 then shows the findings with their remedies, and the topology of GPUs and NICs.

@@ -136,10 +136,10 @@ func (m *Machine) summary() string {
 func (m *Machine) rates() string {
 	var parts []string
 	if r := m.NVLink.GBps; r.isSet() {
-		parts = append(parts, shortRange(r.Low, r.High)+" GB/s per GPU")
+		parts = append(parts, render.ShortRange(r.Low, r.High)+" GB/s per GPU")
 	}
 	if r := m.NIC.GBps; r.isSet() {
-		parts = append(parts, fmt.Sprintf("%s of %s GB/s per node", textfmt.Count(m.NICs, "NIC"), shortRange(r.Low, r.High)))
+		parts = append(parts, fmt.Sprintf("%s of %s GB/s per node", textfmt.Count(m.NICs, "NIC"), render.ShortRange(r.Low, r.High)))
 		if m.Leaf.Nodes == 0 {
 			parts = append(parts, "non-blocking network")
 		}

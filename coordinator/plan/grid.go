@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -30,7 +30,7 @@ const (
 func Metrics() []Metric { return []Metric{AutoMetric, BusbwMetric, TimeMetric} }
 
 func (m Metric) showsTime(p *Prediction) bool {
-	return m == TimeMetric || m != BusbwMetric && p.asked() < render.PlanBusbwFrom
+	return m == TimeMetric || m != BusbwMetric && p.asked() < render.GridBusbwFrom
 }
 
 // gridWidth bounds the lines of the default output, so that it can be pasted into a mail or a ticket.
@@ -123,35 +123,36 @@ func (s *Series) title() string {
 
 // series writes the grid of the predictions, and below it that of their ranges.
 func (w *printer) series(s *Series) {
-	timed := func(p Prediction) bool { return w.metric.showsTime(&p) }
-	unit := "busbw in GB/s"
-	if sliceutil.All(s.Predictions, timed) {
+	unit := render.GridUnit(sizesOf(s.Predictions))
+	switch w.metric {
+	case TimeMetric:
 		unit = "time"
-	} else if slices.ContainsFunc(s.Predictions, timed) {
-		unit += "; time below 1 MiB"
+	case BusbwMetric:
+		unit = "busbw in GB/s"
 	}
 	w.line(s.title() + ": " + unit)
 	g := newGrid(s.Predictions, func(i int) string {
 		p := &s.Predictions[i]
 		if w.metric.showsTime(p) {
-			return shortTimes(p.Seconds) + cmp.Or(p.extrapolationMark(), " ")
+			return render.ShortTimes(p.Seconds) + cmp.Or(p.extrapolationMark(), " ")
 		}
 		return rateText(p.busbw(p.Seconds)) + cmp.Or(p.extrapolationMark(), " ")
 	})
-	w.grid(g.withHeads(s.Predictions, "nodes", "ranks"))
+	w.grid(g)
 	w.WriteByte('\n')
 	w.line("range")
 	g = newGrid(s.Predictions, func(i int) string {
 		p := &s.Predictions[i]
 		if w.metric.showsTime(p) {
-			return shortTimes(p.Low, p.High) + " "
+			return render.ShortTimes(p.Low, p.High) + " "
 		}
 		if p.busbw(p.Seconds) == 0 {
 			return textfmt.None + " "
 		}
-		return shortRange(p.busbw(p.High), p.busbw(p.Low)) + " "
+		return render.ShortRange(p.busbw(p.High), p.busbw(p.Low)) + " "
 	})
-	w.grid(g.withHeads(s.Predictions, "nodes"))
+	g.Heads = g.Heads[:1]
+	w.grid(g)
 }
 
 // explain writes the bottlenecks, the algorithms and the meaning of the marks.
@@ -247,7 +248,7 @@ func (w *printer) ratios(r *Report) {
 			a, b := r.baseline(at, i), &s.Predictions[i]
 			ratio := r.ratio(a, b)
 			sameRanks, unsure = sameRanks && a.Ranks == b.Ranks, unsure || includesOne(ratio)
-			if low, high := threeDigits(ratio.Low), threeDigits(ratio.High); low != high {
+			if low, high := render.ThreeDigits(ratio.Low), render.ThreeDigits(ratio.High); low != high {
 				return ratioText(ratio) + " (" + low + "–" + high + ") "
 			}
 			return ratioText(ratio) + " "
@@ -258,7 +259,7 @@ func (w *printer) ratios(r *Report) {
 			nodes, ranks = append(nodes, pairText(a.Nodes, column[0].Nodes)+" "), append(ranks, pairText(a.Ranks, column[0].Ranks)+" ")
 			i += len(column)
 		}
-		g.heads = [][]string{nodes, ranks}
+		g.Heads = [][]string{nodes, ranks}
 		w.grid(g)
 	}
 	if unsure {
@@ -272,15 +273,15 @@ func (w *printer) ratios(r *Report) {
 // stepTable writes the time of a training step for each number of nodes.
 func (w *printer) stepTable(t *Step, s *Series) {
 	w.line(t.title(s))
-	g := grid{heads: [][]string{{"nodes", "ranks", "communication ", "exposed", "step", "range of step", "share"}}}
+	g := render.Grid{Heads: [][]string{{"nodes", "ranks", "communication ", "exposed", "step", "range of step", "share"}}}
 	for i := range s.Predictions {
 		p := &s.Predictions[i]
 		step := t.of(p)
 		seconds := step.Seconds()
-		g.rows = append(g.rows, []string{
+		g.Rows = append(g.Rows, []string{
 			strconv.Itoa(p.Nodes), strconv.Itoa(p.Ranks),
 			textfmt.Time(p.Seconds*float64(t.Buckets)) + cmp.Or(p.extrapolationMark(), " "),
-			textfmt.Time(step.Exposed.Likely), textfmt.Time(seconds.Likely), shortTimes(seconds.Low, seconds.High),
+			textfmt.Time(step.Exposed.Likely), textfmt.Time(seconds.Likely), render.ShortTimes(seconds.Low, seconds.High),
 			textfmt.Percent(step.ExposedShare()),
 		})
 	}
@@ -288,109 +289,30 @@ func (w *printer) stepTable(t *Step, s *Series) {
 	w.line("exposed: communication that the step waits for. share: exposed / step.")
 }
 
-// grid is a table of right-aligned cells, whose first column names the rows.
-type grid struct {
-	heads, rows [][]string
+func (p *Prediction) place() scaling.Place {
+	return scaling.Place{Column: scaling.Column{Nodes: p.Nodes, Ranks: p.Ranks, Groups: 1}, Size: p.asked()}
 }
 
-// newGrid returns a grid with a row for each size and a column for each number of nodes. cell formats a prediction.
-func newGrid(predictions []Prediction, cell func(i int) string) grid {
-	var g grid
-	columns := columnsOf(predictions)
-	for row, p := range columns[0] {
-		cells := []string{textfmt.Size(p.asked())}
-		for column := range columns {
-			text := "" // an interrupted run leaves the last column incomplete
-			if row < len(columns[column]) {
-				text = cell(column*len(columns[0]) + row)
-			}
-			cells = append(cells, text)
+func sizesOf(predictions []Prediction) []int64 {
+	return sliceutil.Distinct(sliceutil.Map(predictions, func(p Prediction) int64 { return p.asked() }))
+}
+
+// newGrid returns a grid with a row for each size and a column for each number of nodes. text formats a prediction.
+func newGrid(predictions []Prediction, text func(i int) string) render.Grid {
+	var cells []render.GridCell
+	for _, column := range columnsOf(predictions) {
+		for _, p := range column {
+			place := scaling.Place{Column: column[0].place().Column, Size: p.asked()} // a split's slowest group may vary with the size
+			cells = append(cells, render.GridCell{Place: place, Text: text(len(cells))})
 		}
-		g.rows = append(g.rows, cells)
 	}
-	return g
+	return render.NewGrid(sizesOf(predictions), cells)
 }
 
-// withHeads heads the columns with their numbers of nodes and, if there is a second label, of ranks.
-func (g grid) withHeads(predictions []Prediction, labels ...string) grid {
-	for row, label := range labels {
-		cells := []string{label}
-		for _, column := range columnsOf(predictions) {
-			cells = append(cells, strconv.Itoa([]int{column[0].Nodes, column[0].Ranks}[row])+" ")
-		}
-		g.heads = append(g.heads, cells)
-	}
-	return g
-}
-
-// grid writes g. Columns that do not fit continue in further blocks below.
-func (w *printer) grid(g grid) {
+func (w *printer) grid(g render.Grid) {
 	if w.markdown {
-		w.markdownGrid(g)
+		g.WriteMarkdown(w.Buffer)
 		return
 	}
-	const gap = 2
-	all := slices.Concat(g.heads, g.rows)
-	widths := make([]int, len(all[0]))
-	for _, row := range all {
-		for i, cell := range row {
-			row[i] = w.term.Text(cell)
-			widths[i] = max(widths[i], terminal.Width(row[i]))
-		}
-	}
-	for from := 1; from < len(widths); {
-		to, width := from+1, widths[0]+gap+widths[from]
-		for ; to < len(widths) && width+gap+widths[to] <= w.term.Width; to++ {
-			width += gap + widths[to]
-		}
-		if from > 1 {
-			w.WriteByte('\n')
-		}
-		for i, row := range all {
-			if i == len(g.heads) {
-				w.WriteString(w.term.Text(strings.Repeat("─", width)) + "\n")
-			}
-			line := padLeft(row[0], widths[0])
-			for column := from; column < to; column++ {
-				line += padLeft(row[column], gap+widths[column])
-			}
-			w.WriteString(strings.TrimRight(line, " ") + "\n")
-		}
-		from = to
-	}
-}
-
-func padLeft(text string, width int) string {
-	return strings.Repeat(" ", width-terminal.Width(text)) + text
-}
-
-// threeDigits formats v with three significant digits and no exponent.
-func threeDigits(v float64) string { return significantDigits(v, 3) }
-
-func significantDigits(v float64, digits int) string {
-	decimals := 0
-	if v > 0 {
-		roundsUp := 1 - 0.5*math.Pow10(-digits)
-		decimals = max(0, digits-1-int(math.Floor(math.Log10(v/roundsUp))))
-	}
-	return strconv.FormatFloat(v, 'f', decimals, 64)
-}
-
-// shortRange formats one number, or a range without spaces.
-func shortRange(values ...float64) string {
-	texts := sliceutil.Distinct(sliceutil.Map(values, threeDigits))
-	return strings.Join(texts, "–")
-}
-
-// shortTimes formats a time, or a range of times in the unit of the lower.
-func shortTimes(seconds ...float64) string {
-	name, unit := "µs", 1e-6
-	switch {
-	case seconds[0] >= 0.9995:
-		name, unit = "s", 1
-	case seconds[0] >= 0.9995e-3:
-		name, unit = "ms", 1e-3
-	}
-	values := sliceutil.Map(seconds, func(t float64) float64 { return t / unit })
-	return shortRange(values...) + " " + name
+	g.Write(w.Buffer, w.term)
 }

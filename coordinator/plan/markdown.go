@@ -3,7 +3,6 @@ package plan
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 
 	"busbw/reports/fmtutil"
@@ -29,17 +28,4 @@ func (w *printer) markdownFact(label, text string) {
 		return
 	}
 	fmt.Fprintf(w, "- **%s**: %s\n", markdownText(label), markdownText(text))
-}
-
-func (w *printer) markdownGrid(g grid) {
-	for i, row := range slices.Concat(g.heads, g.rows) {
-		for j := range row {
-			row[j] = strings.TrimSpace(row[j])
-		}
-		fmtutil.WriteMarkdownRow(w.Buffer, row)
-		if i == 0 {
-			w.WriteString(strings.Repeat("|--:", len(row)) + "|\n")
-		}
-	}
-	w.WriteByte('\n') // text that follows would be a further row
 }

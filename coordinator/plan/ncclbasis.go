@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 )
 
@@ -50,14 +51,14 @@ func (f *ncclFit) constantFacts() (facts []record.ModelFact) {
 		if math.Sqrt(f.covariance[index][index]) > 0.8*latencyDeviation { // the results say little about it
 			label = assumedLabel
 		}
-		parts[label] = append(parts[label], shortTimes(*fittedConstants(&s.Links)[index]*1e-6)+" per "+per)
+		parts[label] = append(parts[label], render.ShortTimes(*fittedConstants(&s.Links)[index]*1e-6)+" per "+per)
 	}
 	addRate := func(l link, name, unit string) {
-		label, likely := f.labelOf(l), threeDigits(l.gbps(s))
+		label, likely := f.labelOf(l), render.ThreeDigits(l.gbps(s))
 		text := fmt.Sprintf("%s %s %s", name, likely, unit)
 		if r := f.explaining[l]; label == unknownLabel {
 			text = fmt.Sprintf("%s: rates from %s to %s %s explain the results; the ranges cover them all, and the likely values use %s; "+
-				"to decide, %s", name, threeDigits(r.Low), threeDigits(r.High), unit, likely, f.decidingStep(l))
+				"to decide, %s", name, render.ThreeDigits(r.Low), render.ThreeDigits(r.High), unit, likely, f.decidingStep(l))
 		}
 		parts[label] = append(parts[label], text)
 	}

@@ -84,7 +84,7 @@ func measuredPoints(results []record.Result, keep func(record.Result) bool) (poi
 		}
 		t, spread := f.Stats.Median, 1+uncertainty(&f)
 		points = append(points, ncclPoint{
-			ModelPoint: record.ModelPoint{Nodes: nodes, Ranks: f.Ranks, Bytes: f.RequestedBytes(), Seconds: t},
+			ModelPoint: record.ModelPoint{Nodes: nodes, Ranks: f.Ranks, Bytes: f.NominalBytes(), Seconds: t},
 			op:         op, groups: groups, extremes: Range{Low: t / spread, High: t * spread},
 		})
 	}

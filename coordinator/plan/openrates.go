@@ -8,6 +8,7 @@ import (
 	"busbw/collectives"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 )
 
@@ -78,8 +79,8 @@ func (m *Measured) openRates() (texts []string) {
 		}
 		texts = append(texts, fmt.Sprintf("bandwidth %s, on %s: sizes up to %s do not determine it; the ranges cover %s to %s GB/s, "+
 			"and the likely values use %s; to decide, add the results of busbw run --sizes 8,64K,1M,64M",
-			where, textfmt.Count(f.Ranks, "rank"), textfmt.Size(b.OpenAbove), threeDigits(b.GBps.Low), threeDigits(b.GBps.High),
-			threeDigits(b.At[likelyCase].GBps)))
+			where, textfmt.Count(f.Ranks, "rank"), textfmt.Size(b.OpenAbove), render.ThreeDigits(b.GBps.Low), render.ThreeDigits(b.GBps.High),
+			render.ThreeDigits(b.At[likelyCase].GBps)))
 	}
 	return texts
 }

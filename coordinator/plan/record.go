@@ -29,11 +29,8 @@ type Origin struct {
 	Time   time.Time
 }
 
-// sheetFormat is the narrow CSV, which only a plan has.
-const sheetFormat = "sheet"
-
 // Formats returns the formats of a report.
-func Formats() []string { return append(render.Formats(), sheetFormat) }
+func Formats() []string { return render.Formats() }
 
 // Write writes the report. The formats table, detail, md and sheet are its own; all others are those of its records.
 func (r *Report) Write(w io.Writer, o Output) error {
@@ -43,7 +40,7 @@ func (r *Report) Write(w io.Writer, o Output) error {
 		r.writeGrids(&printer{Buffer: &b, term: terminal.For(w), metric: o.Metric})
 	case fmtutil.MarkdownFormat:
 		r.writeMarkdown(&b, o.Metric)
-	case sheetFormat:
+	case render.SheetFormat:
 		return r.writeSheet(w)
 	case fmtutil.DetailFormat:
 		if err := r.writeDetail(&b, terminal.For(w)); err != nil {

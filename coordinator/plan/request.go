@@ -13,6 +13,7 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -46,6 +47,8 @@ type Report struct {
 	Designs  []*Design
 	Step     *Step
 	Warnings []string
+
+	measured []*scaling.Table // of Request.Like
 }
 
 // Design is a cluster and its predictions.
@@ -114,6 +117,8 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 			}
 		}
 	}
+	r.measured = measuredTables(q.Like, engine)
+	r.warnOfPooling(r.Designs[0])
 	if onlySHARP != "" {
 		r.warn(r.Designs[0], onlySHARP)
 		if q.WhatIf != nil && !q.WhatIf.SHARP.Yes {

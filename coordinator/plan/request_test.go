@@ -10,6 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/sliceutil"
 )
 
@@ -82,7 +83,7 @@ func TestMeasuredCountsAreTheDefault(t *testing.T) {
 		c.q.Ops, c.q.Algorithms, c.q.Sizes = []collectives.Op{collectives.AllReduce}, []string{record.BestAlgorithm}, []int64{4 << 30}
 		r, err := c.q.Run(t.Context())
 		var sheet strings.Builder
-		if err != nil || r.Write(&sheet, Output{Format: sheetFormat}) != nil {
+		if err != nil || r.Write(&sheet, Output{Format: render.SheetFormat}) != nil {
 			t.Fatal(name, err)
 		}
 		got := sliceutil.Map(r.Designs[0].Series[0].Predictions, func(p Prediction) int { return p.Nodes })

@@ -13,6 +13,7 @@ import (
 	"busbw/collectives"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
 )
 
 func writeEightTrays(t *testing.T, format string) (*Report, string) {
@@ -35,7 +36,7 @@ func writeEightTrays(t *testing.T, format string) (*Report, string) {
 }
 
 func TestSheet(t *testing.T) {
-	_, text := writeEightTrays(t, sheetFormat)
+	_, text := writeEightTrays(t, render.SheetFormat)
 	rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
 	if err != nil || len(rows) != 1+3*2 {
 		t.Fatalf("%d rows, %v:\n%s", len(rows), err, text)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -132,7 +133,7 @@ func (r *Report) writeComparison(w io.Writer) error {
 			rows = append(rows, []string{p.Op.String(), pairText(p.Nodes, q.Nodes), pairText(p.Ranks, q.Ranks),
 				textfmt.Size(p.asked()), p.Algorithm, textfmt.Time(p.Seconds) + p.extrapolationMark(), p.timeRange(),
 				q.Algorithm, textfmt.Time(q.Seconds) + q.extrapolationMark(), q.timeRange(),
-				ratioText(ratio), rangeText(Range{Low: ratio.Low, High: ratio.High}, threeDigits), q.bottlenecks()})
+				ratioText(ratio), rangeText(Range{Low: ratio.Low, High: ratio.High}, render.ThreeDigits), q.bottlenecks()})
 		}
 	}
 	fmt.Fprintf(w, "A: %s. B: %s.\n", r.Designs[0].Name, r.Designs[1].Name)
@@ -155,9 +156,9 @@ func ratioText(ratio record.Estimate) string {
 	case ratio.Likely == 0:
 		return textfmt.None
 	case includesOne(ratio):
-		return "×" + threeDigits(ratio.Likely) + "~"
+		return "×" + render.ThreeDigits(ratio.Likely) + "~"
 	}
-	return "×" + threeDigits(ratio.Likely)
+	return "×" + render.ThreeDigits(ratio.Likely)
 }
 
 // pairText formats a value of A and B, once if they are equal.

@@ -34,7 +34,7 @@ func ratedLimit(r *record.Result, o CompareOptions) (gbps float64, name string) 
 // emptyRow returns the row of r's case, without cells.
 func emptyRow(r *record.Result, apart []string) Row {
 	row := Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
-		Bytes: roundedBytes(r), unsized: !r.HasSize()}
+		Bytes: record.UnroundedBytes(r), unsized: !r.HasSize()}
 	if r.Split != nil {
 		row.split = r.SplitRule().String()
 	}

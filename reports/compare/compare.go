@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -199,28 +198,7 @@ func caseKey(r *record.Result) string {
 		root = strconv.Itoa(*r.Root)
 	}
 	return fmt.Sprintf("%q", []string{r.Op, r.Scope, r.Dtype, r.Redop, root, strconv.FormatBool(r.InPlace),
-		strconv.FormatInt(roundedBytes(r), 10)})
-}
-
-// roundedBytes returns the size that an imported record was run with. For operations with a block per rank,
-// nccl-tests rounds each block down, so the printed size depends on the rank count. Of the possible
-// original sizes, roundedBytes returns the one divisible by the highest power of two.
-func roundedBytes(r *record.Result) int64 {
-	op, err := collectives.ParseOp(r.Op)
-	if err != nil || !op.Blocked() || r.Stated == nil || r.Asked > 0 || r.Bytes <= 0 || r.Ranks < 2 {
-		return r.RequestedBytes()
-	}
-	ranks, alignment := int64(r.Ranks), int64(16)
-	for r.Bytes%ranks == 0 && r.Bytes/ranks%alignment != 0 { // older versions round to whole elements
-		alignment /= 2
-	}
-	last := r.Bytes + min(alignment*ranks, r.Bytes) - 1
-	for bit := 62; bit > 0; bit-- {
-		if n := last >> bit << bit; n >= r.Bytes {
-			return n
-		}
-	}
-	return r.Bytes
+		strconv.FormatInt(record.UnroundedBytes(r), 10)})
 }
 
 // groupByCase groups all records by case, then by side. apart lists further dimensions that separate cases.

@@ -339,7 +339,7 @@ func TestSizesRoundedToRanks(t *testing.T) {
 		{"all_reduce", 24, 1048320, 1048320}, {"all_gather", 2, 96, 96},
 	} {
 		r := record.Result{Op: c.op, Ranks: c.ranks, Bytes: c.bytes, Stated: &record.Stated{}}
-		if got := roundedBytes(&r); got != c.want {
+		if got := record.UnroundedBytes(&r); got != c.want {
 			t.Errorf("%s of %d ranks, %d B: %d, expected %d", c.op, c.ranks, c.bytes, got, c.want)
 		}
 	}
@@ -567,7 +567,7 @@ func TestKnownOriginalSizes(t *testing.T) {
 		"not imported":          {func(r *record.Result) { r.Stated = nil }, "1008"},
 		"the request is known":  {func(r *record.Result) { r.Asked = 1010 }, "1010"},
 	} {
-		expectListed(t, name, c.want, roundedBytes(new(taking(1, ofOp("all_gather"), ofRanks(3), ofBytes(1008), stating(1), c.edit))))
+		expectListed(t, name, c.want, record.UnroundedBytes(new(taking(1, ofOp("all_gather"), ofRanks(3), ofBytes(1008), stating(1), c.edit))))
 	}
 }
 
@@ -673,7 +673,7 @@ func TestDoubledSizesKeepTheirRows(t *testing.T) {
 		for alignment := int64(1); alignment <= 16; alignment *= 2 {
 			for asked := int64(8); asked <= 1<<20; asked *= 2 {
 				r := record.Result{Op: "alltoall", Ranks: int(ranks), Bytes: asked - asked%(alignment*ranks), Stated: &record.Stated{}}
-				if got := roundedBytes(&r); r.Bytes > 0 && got != asked {
+				if got := record.UnroundedBytes(&r); r.Bytes > 0 && got != asked {
 					t.Fatalf("%d ranks print %d B for %d B, which is in the row of %d B", ranks, r.Bytes, asked, got)
 				}
 			}

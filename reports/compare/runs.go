@@ -27,7 +27,7 @@ func runsOf(results []record.Result, apart []string) (runs []run) {
 			table := tableKey(r, apart)
 			cases[fmt.Sprint(table, r.Bytes)] = true
 			if isMeasured(r) {
-				one.largest[table] = max(one.largest[table], roundedBytes(r))
+				one.largest[table] = max(one.largest[table], record.UnroundedBytes(r))
 			}
 		}
 		one.cases = len(cases)

@@ -156,7 +156,7 @@ func jobRows(job Side, tests []record.Result) (rows []NodeRow) {
 		late, spent := lateNodes(r), each*float64(len(r.Seconds))
 		for n, host := range r.Hosts {
 			can, own := tested[t][host]
-			k := NodeRow{Side: job.Label, Op: r.Op, Scope: r.Scope, Bytes: roundedBytes(t), Node: host,
+			k := NodeRow{Side: job.Label, Op: r.Op, Scope: r.Scope, Bytes: record.UnroundedBytes(t), Node: host,
 				Tested: cmp.Or(can, tested[t][""]), Own: own}
 			if _, ok := at[k]; !ok {
 				at[k], rows = len(rows), append(rows, k)

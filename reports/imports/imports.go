@@ -144,6 +144,17 @@ func TeeFile(name string, w io.Writer, emit func(record.Result) error) (*Text, e
 // ErrNoDumps means that a directory holds no dumps of NCCL Inspector.
 var ErrNoDumps = errors.New("a directory without dumps of NCCL Inspector")
 
+// HasDumps reports whether a directory holds a dump of NCCL Inspector.
+func HasDumps(path string) bool {
+	dir, err := inspector.OpenDir(path)
+	if err != nil {
+		return false
+	}
+	defer dir.Close()
+	_, _ = dir.Read(make([]byte, 1)) // it skips to the first dump
+	return dir.Found
+}
+
 // readDir reads the dumps that NCCL Inspector wrote for a job, one file per process, as one text.
 func readDir(path string, emit func(record.Result) error) (*Text, error) {
 	dir, err := inspector.OpenDir(path)

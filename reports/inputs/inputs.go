@@ -15,31 +15,32 @@ import (
 	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
-// Load reads files and directories for one report. A directory stands for the results and the report.json that
-// busbw accept or busbw sweep wrote into it. After an error, the result still has the warnings so far.
+// Load reads files and directories for one report; see [Expand]. After an error, the result still has the warnings so far.
 func Load(names []string) (all imports.Loaded, err error) {
-	for _, name := range names {
-		files, err := reportFiles(name)
+	files, leftOut, err := Expand(names)
+	if len(leftOut) > 0 {
+		all.Warnings = []string{strings.Join(leftOut, "; ")} // similar warnings would be merged
+	}
+	if err != nil {
+		return all, err
+	}
+	var parts [][]record.Result
+	for _, file := range files {
+		l, err := imports.Load(file)
+		all.Warnings = append(all.Warnings, l.Warnings...)
 		if err != nil {
 			return all, err
 		}
-		for _, file := range files {
-			l, err := imports.Load(file)
-			all.Warnings = append(all.Warnings, l.Warnings...)
-			if err != nil {
-				return all, err
-			}
-			if all.Records == nil {
-				all.Records = l.Records // avoid a copy in the usual case of one file
-			} else {
-				all.Records = append(all.Records, l.Records...)
-			}
-			all.Ends.Join(l.Ends)
-			all.Attachments.Add(l.Attachments)
-		}
+		parts = append(parts, l.Records)
+		all.Ends.Join(l.Ends)
+		all.Attachments.Add(l.Attachments)
+	}
+	if len(parts) == 1 {
+		all.Records = parts[0] // avoid a copy in the usual case
+	} else {
+		all.Records = slices.Concat(parts...)
 	}
 	all.SelectResults()
 	if len(all.Records) == 0 && all.Attachments.Empty() {
@@ -49,32 +50,6 @@ func Load(names []string) (all imports.Loaded, err error) {
 }
 
 var errNoResults = errors.New("no results in it")
-
-// maxReportFiles is more files than a sweep of settings writes.
-const maxReportFiles = 512
-
-// reportFiles returns the files that a name stands for in a report.
-func reportFiles(name string) ([]string, error) {
-	if name == "-" || !isDir(name) {
-		return []string{name}, nil
-	}
-	dir, err := store.ReadDirectory(name)
-	if err != nil {
-		return nil, err
-	}
-	files := dir.Results
-	if dir.Report != "" {
-		files = append(files, dir.Report)
-	}
-	switch {
-	case len(files) == 0:
-		return []string{name}, nil // it may hold dumps of NCCL Inspector
-	case len(files) > maxReportFiles:
-		return nil, fmt.Errorf("%s: %d files; name those that the report should show (busbw results --dir %s lists them)",
-			name, len(files), textfmt.ShellQuote(name))
-	}
-	return files, nil
-}
 
 func isDir(path string) bool {
 	info, err := os.Stat(path)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"busbw/collectives"
 	"busbw/reports/textfmt"
 )
 
@@ -83,4 +84,33 @@ func (m *Measurement) IsMedian() bool {
 		return m.Stated.Time == StatedMedian
 	}
 	return m.Average == ""
+}
+
+// UnroundedBytes returns the size that an imported record was run with. For operations with a block per rank,
+// nccl-tests rounds each block down, so the printed size depends on the rank count. Of the possible
+// original sizes, UnroundedBytes returns the one divisible by the highest power of two.
+func UnroundedBytes(r *Result) int64 {
+	op, err := collectives.ParseOp(r.Op)
+	if err != nil || !op.Blocked() || r.Stated == nil || r.Asked > 0 || r.Bytes <= 0 || r.Ranks < 2 {
+		return r.RequestedBytes()
+	}
+	ranks, alignment := int64(r.Ranks), int64(16)
+	for r.Bytes%ranks == 0 && r.Bytes/ranks%alignment != 0 { // older versions round to whole elements
+		alignment /= 2
+	}
+	last := r.Bytes + min(alignment*ranks, r.Bytes) - 1
+	for bit := 62; bit > 0; bit-- {
+		if n := last >> bit << bit; n >= r.Bytes {
+			return n
+		}
+	}
+	return r.Bytes
+}
+
+// NominalBytes returns the size that the user asked for, also if a log of nccl-tests or rccl-tests shows it rounded.
+func (r *Result) NominalBytes() int64 {
+	if r.Source == ImportedSource+"nccl-tests" || r.Source == ImportedSource+"rccl-tests" {
+		return UnroundedBytes(r)
+	}
+	return r.RequestedBytes()
 }

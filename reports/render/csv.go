@@ -10,6 +10,7 @@ import (
 
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -127,6 +128,7 @@ func writeCSV(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) err
 	if slices.ContainsFunc(results, func(r record.Result) bool { return r.Variant() != "" }) {
 		cols = append(cols, csvColumn{"variant", func(r *record.Result, _ *record.Measurement) string { return r.VariantText() }})
 	}
+	cols = append(cols, settingsColumn(results)...)
 	row := sliceutil.Map(cols, func(c csvColumn) string { return c.heading })
 	w := csv.NewWriter(b)
 	if err := w.Write(row); err != nil {
@@ -143,6 +145,29 @@ func writeCSV(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) err
 	}
 	w.Flush()
 	return w.Error()
+}
+
+// settingsColumn returns the column of the settings in which results differ, or nil if there are none and they are not of a sweep.
+// A single variant of a sweep gets all of its settings.
+func settingsColumn(results []record.Result) []csvColumn {
+	chosen := sliceutil.Filter(results, func(r record.Result) bool { return r.Verb == record.SweepVerb || isPlainTest(r) })
+	for i := range chosen {
+		chosen[i].Config = scaling.Settings(&chosen[i])
+	}
+	varying := varyingSettings(chosen)
+	if len(varying) == 0 && !slices.ContainsFunc(chosen, func(r record.Result) bool { return r.Verb == record.SweepVerb }) {
+		return nil
+	}
+	return []csvColumn{{"settings", func(r *record.Result, _ *record.Measurement) string {
+		var words []string
+		for name, value := range scaling.Settings(r) {
+			if _, varies := slices.BinarySearch(varying, name); varies || len(varying) == 0 {
+				words = append(words, name+"="+textfmt.ShellQuote(value))
+			}
+		}
+		slices.Sort(words)
+		return strings.Join(words, " ")
+	}}}
 }
 
 // ifMeasuredHere returns value, or "" for imports and predictions.

@@ -238,7 +238,7 @@ func (s *resultTable) comparisonRows(ofSize []*record.Measurement, all seriesLis
 		}
 		rows = append(rows, append(row, scopeRatio(byScope)))
 	}
-	return s.labelRows(textfmt.Size(ofSize[0].RequestedBytes()), all, rows,
+	return s.labelRows(textfmt.Size(ofSize[0].NominalBytes()), all, rows,
 		func(i int, scope string) string { return s.engineRatio(ofSize, i, scope) }), best
 }
 

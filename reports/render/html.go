@@ -73,7 +73,7 @@ type page struct {
 	Matrices []*pageMatrix
 	Accept   []pageAccept // verdicts of busbw accept
 	Checks   *pageChecks  // nil if there are no findings
-	Plans    []pagePlan   // predictions of busbw plan
+	Plans    []pagePlan   // measured grids, and predictions of busbw plan
 	Runs     []pageRun
 	Folded   bool // collapse the runs, which are only evidence for the verdict
 
@@ -158,10 +158,14 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 	c := a.Conclude(results)
 	plans := pagePlans(results)
 	results = slices.DeleteFunc(slices.Clone(results), func(r record.Result) bool { return r.IsPrediction() })
+	grids, runs := splitGrids(results)
+	if grids != nil {
+		plans = slices.Insert(plans, 0, grids.page())
+	}
 	p := &page{
 		Plans: plans, Charts: len(plans) > 0,
 		Class: verdictClass(c.Verdict), About: describeRun(results, a), Causes: pageCauses(a), Matrices: pageMatrices(results, a),
-		Accept: pageAcceptances(a.Accepted, a.WorstAcceptance()), Checks: newPageChecks(otherFindings(a)), Runs: runPages(results),
+		Accept: pageAcceptances(a.Accepted, a.WorstAcceptance()), Checks: newPageChecks(otherFindings(a)), Runs: runPages(runs),
 		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a),
 	}
 	p.Title = strings.Join(append([]string{"busbw"}, p.About...), ", ")

@@ -56,7 +56,7 @@ func (s *resultTable) chart(samples map[string][]float64) chart {
 	c := chart{Series: []curve{}, Dist: []distribution{}}
 	at := map[string]int{}
 	for _, ofSize := range s.bySize() {
-		d := distribution{Size: textfmt.Size(ofSize[0].RequestedBytes())}
+		d := distribution{Size: textfmt.Size(ofSize[0].NominalBytes())}
 		for _, m := range ofSize {
 			key := textfmt.SanitizeCell(m.Scope) + " " + s.algorithm(m)
 			switch { // auto is one curve per scope, whichever algorithms it chose
@@ -98,7 +98,7 @@ func newCurvePoint(m *record.Measurement, algorithm string) (p curvePoint, ok bo
 	if !m.Timed || m.HasWrongData() || m.Stats.Median <= 0 {
 		return p, false
 	}
-	p = curvePoint{Bytes: m.RequestedBytes(), Size: textfmt.Size(m.RequestedBytes()), Time: roundForChart(m.Stats.Median)}
+	p = curvePoint{Bytes: m.NominalBytes(), Size: m.SizeText(), Time: roundForChart(m.Stats.Median)}
 	c := formatCells(m, false)
 	p.Text = fmt.Sprintf("%s, %s: %s, busbw %s GB/s", algorithm, p.Size, c.time, c.busbw)
 	if c.interval != textfmt.None {

@@ -8,15 +8,17 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
-// pagePlan is the predictions for one cluster.
+// pagePlan is the predictions for one cluster, or the measured grids.
 type pagePlan struct {
-	Name   string
-	Basis  []headerRow
-	Groups []planGroup
+	Name       string
+	Basis      []headerRow
+	Groups     []planGroup
+	IsMeasured bool
 }
 
 // planGroup is the section of one operation and requested algorithm.
@@ -25,6 +27,7 @@ type planGroup struct {
 	Largest             string      // the prediction for the most nodes and the largest size
 	Ratio               string      // of the second design: that prediction's time against the first design's
 	Shapes              []headerRow // the symbol of each bottleneck
+	IsMeasured          bool
 	HasBusbw            bool
 	Extrapolated        bool
 	ByNodes             bool // there are several numbers of nodes to chart against
@@ -40,6 +43,7 @@ type planChart struct {
 	Points   []planPoint `json:"points"`
 	Measured []planPoint `json:"measured"`
 	Curves   planCurves  `json:"curves"`
+	Layouts  []string    `json:"layouts,omitempty"` // of the points, if they have several; each gets its own curves
 }
 
 // planCurves lists the sizes and the numbers of nodes that get a curve.
@@ -50,8 +54,9 @@ type planCurves struct {
 
 type planPoint struct {
 	curvePoint
-	Nodes int    `json:"nodes"`
-	Shape string `json:"shape,omitempty"` // ECharts' name of the symbol
+	Nodes  int    `json:"nodes"`
+	Shape  string `json:"shape,omitempty"`  // ECharts' name of the symbol
+	Layout string `json:"layout,omitempty"` // the ranks per node, in words
 }
 
 // maxCurves bounds the curves of a chart, whose bands would hide each other.
@@ -158,10 +163,8 @@ func newPlanGroup(id, cluster string, series []*record.Measurement, measured []r
 	}
 	slices.Sort(sizes)
 	sizes, nodes = slices.Compact(sizes), slices.Compact(nodes)
-	large := sizes[min(len(sizes)-1, max(0, slices.IndexFunc(sizes, func(n int64) bool { return n >= 1<<20 }))):]
-	g.Chart.Curves = planCurves{Bytes: evenlySpaced(large, maxCurves), Nodes: evenlySpaced(nodes, maxCurves)}
+	g.chooseCurves(sizes, nodes)
 	g.Chart.Measured = measuredPoints(series, measured)
-	g.ByNodes, g.BySize = len(nodes) > 1, len(sizes) > 1 || len(nodes) == 1
 	g.Grid, g.All, g.Step = planGrid(series, sizes, nodes), planRows(series), stepRows(series)
 	for _, t := range []*pageTable{g.Grid, g.All, g.Step} {
 		if t != nil { // screen readers need a unique label for each region
@@ -170,6 +173,14 @@ func newPlanGroup(id, cluster string, series []*record.Measurement, measured []r
 	}
 	g.Detail += " (" + textfmt.SanitizeCell(first.Model.Engine) + ")"
 	return g
+}
+
+// chooseCurves selects the charts and their curves. sizes and nodes are in ascending order.
+func (g *planGroup) chooseCurves(sizes []int64, nodes []int) {
+	large := sizes[max(0, slices.IndexFunc(sizes, func(n int64) bool { return n >= GridBusbwFrom })):]
+	n := max(2, maxCurves/max(1, len(g.Chart.Layouts)))
+	g.Chart.Curves = planCurves{Bytes: evenlySpaced(large, n), Nodes: evenlySpaced(nodes, maxCurves)}
+	g.ByNodes, g.BySize = len(nodes) > 1, len(sizes) > 1 || len(nodes) == 1
 }
 
 // shapeOf returns the symbol of a bottleneck, which is the same on every page, and enters it in the key.
@@ -291,13 +302,10 @@ func extrapolationMark(m *record.Measurement) string {
 	return ""
 }
 
-// PlanBusbwFrom is the smallest size for which a plan shows the busbw. Below it, that is near zero, and the time is shown.
-const PlanBusbwFrom = 1 << 20
-
 // gridCell returns a prediction, with its range on a second line.
 func gridCell(m *record.Measurement) string {
 	likely, ends, format := busbwCell(m), busbwRange(m), textfmt.PreciseRate
-	if m.RequestedBytes() < PlanBusbwFrom {
+	if m.RequestedBytes() < GridBusbwFrom {
 		likely, ends, format = textfmt.Time(m.Stats.Median)+extrapolationMark(m), m.Expected, textfmt.Time
 	}
 	if ends == nil {
@@ -308,22 +316,14 @@ func gridCell(m *record.Measurement) string {
 
 // planGrid returns a table with the sizes down and the numbers of nodes across.
 func planGrid(series []*record.Measurement, sizes []int64, nodes []int) *pageTable {
-	t := &pageTable{Name: "Bus bandwidth", Caption: "Predicted busbw in GB/s, and its range", Heads: []string{"Size"}}
-	if sizes[0] < PlanBusbwFrom {
-		t.Caption += "; time below " + textfmt.Size(PlanBusbwFrom)
+	caption := "Predicted busbw in GB/s, and its range"
+	if sizes[0] < GridBusbwFrom {
+		caption += "; time below " + textfmt.Size(GridBusbwFrom)
 	}
-	for _, n := range nodes {
-		t.Heads = append(t.Heads, textfmt.Count(n, "node"))
-	}
-	for _, size := range sizes {
-		t.Rows = append(t.Rows, append([]string{textfmt.Size(size)}, slices.Repeat([]string{textfmt.None}, len(nodes))...))
-	}
-	for _, m := range series {
-		row, _ := slices.BinarySearch(sizes, m.RequestedBytes())
-		column, _ := slices.BinarySearch(nodes, m.Nodes)
-		t.Rows[row][1+column] = gridCell(m)
-	}
-	return t
+	cells := sliceutil.Map(series, func(m *record.Measurement) GridCell {
+		return GridCell{Place: scaling.Place{Column: scaling.Column{Nodes: m.Nodes}, Size: m.RequestedBytes()}, Text: gridCell(m)}
+	})
+	return NewGrid(sizes, cells).pageTable(caption, sliceutil.Map(nodes, func(n int) string { return textfmt.Count(n, "node") }))
 }
 
 func planRows(series []*record.Measurement) *pageTable {

@@ -15,8 +15,8 @@ import (
 )
 
 // runPages returns the section of each run.
-func runPages(results []record.Result) (out []pageRun) {
-	for _, run := range splitRuns(results) {
+func runPages(runs [][]record.Result) (out []pageRun) {
+	for _, run := range runs {
 		out = append(out, runPage(run, len(out)))
 	}
 	for i := range out {
@@ -253,7 +253,7 @@ func (s *resultTable) bars() *pageBars {
 			continue
 		}
 		maxBars = len(best)
-		out = &pageBars{Name: "Bus bandwidth by scope", Size: textfmt.Size(ofSize[0].RequestedBytes())}
+		out = &pageBars{Name: "Bus bandwidth by scope", Size: textfmt.Size(ofSize[0].NominalBytes())}
 		if len(s.engines) > 1 {
 			out.Name = s.engineNames() + " side by side"
 		}

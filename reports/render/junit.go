@@ -106,7 +106,7 @@ func junitCaseOf(m *record.Measurement) junitCase {
 		place = "in place"
 	}
 	if m.HasSize() {
-		size = m.SizeText()
+		size = textfmt.Size(m.RequestedBytes()) // as in earlier releases, since it names the test case
 	}
 	many := func(n int, what string) string {
 		if n == 0 {

@@ -66,7 +66,11 @@ func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.A
 			fmtutil.WriteMarkdownRow(b, textfmt.PrintableAll([]string{string(f.Verdict), nodes, f.Subject, f.Got, f.Want, f.Remedy}))
 		}
 	}
-	for _, run := range splitRuns(results) {
+	grids, runs := splitGrids(results)
+	if grids != nil {
+		grids.writeMarkdown(b)
+	}
+	for _, run := range runs {
 		writeMarkdownRun(b, run)
 	}
 }

@@ -4,94 +4,69 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/scaling"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
-// writePlanner writes a table for capacity planning: the results of each operation by size and number of nodes,
-// next to their limits. Each row has the best algorithm of all runs.
+// writePlanner writes a row for each cell of the grids, next to its limit.
 func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
-	type place struct {
-		op, dtype, scope string
-		size             int64
-		nodes, ranks     int
-		placement        string
-	}
-	best := map[place]*record.Measurement{}
-	measurements := record.Measurements(results)
-	omitted := 0
-	for i := range measurements {
-		m := &measurements[i]
-		bus, ok := m.Busbw()
-		if !ok {
-			omitted++
-			continue
-		}
-		p := place{m.Op, m.Dtype, m.Scope, m.RequestedBytes(), m.Nodes, m.Ranks, m.Placement()}
-		if g := best[p]; g != nil {
-			if m.IsPrediction() && !g.IsPrediction() {
-				continue // a measurement beats a prediction
-			}
-			if other, _ := g.Busbw(); m.IsPrediction() == g.IsPrediction() && other >= bus {
-				continue
-			}
-		}
-		best[p] = m
-	}
-	order := slices.SortedFunc(maps.Keys(best), func(a, b place) int {
-		return cmp.Or(cmp.Compare(a.op, b.op), cmp.Compare(a.dtype, b.dtype),
-			cmp.Compare(b.placement, a.placement), // out of place first
-			cmp.Compare(record.ScopeOrder(a.scope), record.ScopeOrder(b.scope)), cmp.Compare(a.scope, b.scope),
-			cmp.Compare(a.size, b.size), cmp.Compare(a.nodes, b.nodes), cmp.Compare(a.ranks, b.ranks))
-	})
 	heads := []string{"SIZE", "NODES", "RANKS", "SCOPE", "ALGORITHM", "TIME", "95% CI", "ALGBW GB/s", "BUSBW GB/s",
 		"LIMIT GB/s", "SHARE", "LIMITED BY"}
 	const align = "lrrllrrrrrrl"
-	for at := 0; at < len(order); {
-		first := order[at]
+	limits := map[string]*record.Limit{} // by case; a measured limit is the highest of its run
+	for _, m := range record.Measurements(sliceutil.Filter(results, func(r record.Result) bool { return r.Limit != nil })) {
+		limits[m.Key()] = m.Limit
+	}
+	for _, t := range scaling.Tables(results) {
 		var rows [][]string
-		for ; at < len(order) && order[at].op == first.op && order[at].dtype == first.dtype &&
-			order[at].placement == first.placement; at++ {
-			p, m := order[at], best[order[at]]
-			c := formatCells(m, false)
-			limit, mark := textfmt.None, ""
-			if m.Limit != nil {
-				limit = m.Ceiling().Label()
-			}
-			if m.IsNoisy() {
-				mark = "?"
-			}
-			if m.IsPrediction() {
-				c.algorithm, mark = c.algorithm+", predicted", ""
-			}
-			if m.Model != nil {
-				limit = cmp.Or(textfmt.SanitizeCell(m.Model.Bottleneck), limit)
-				if len(m.Model.Extrapolated) > 0 {
-					mark = "*"
-				}
-			}
-			rows = append(rows, []string{textfmt.Size(p.size), terminal.CountCell(p.nodes), terminal.CountCell(p.ranks),
-				c.scope, c.algorithm, c.time, c.interval, c.algbw, c.busbw + mark, c.limit, c.share, limit})
+		for _, c := range slices.SortedStableFunc(slices.Values(t.Cells), func(a, b *scaling.Cell) int { return cmp.Compare(a.Size, b.Size) }) {
+			c.Limit = limits[c.Key()]
+			rows = append(rows, plannerRow(c))
 		}
-		fmt.Fprintf(b, "%s %s, %s\n", textfmt.SanitizeCell(first.op), textfmt.SanitizeCell(first.dtype), first.placement)
+		fmt.Fprintln(b, t.Title)
 		if err := terminal.DrawTo(b, heads, align, rows, nil); err != nil {
 			return err
 		}
+		if !t.Cells[0].IsPrediction() {
+			for _, note := range gridNotes(t) {
+				fmt.Fprintln(b, " ", note)
+			}
+		}
 		b.WriteByte('\n')
 	}
-	b.WriteString("Each row has the best algorithm and run. GB: 1e9 bytes. RANKS: per group. SHARE: busbw / limit. ?: noisy.\n")
-	if slices.ContainsFunc(order, func(p place) bool { return p.scope == record.CrossScope }) {
+	b.WriteString("GB: 1e9 bytes. RANKS: per group. SHARE: busbw / limit.\n")
+	all := sliceutil.Pointers(results)
+	if slices.ContainsFunc(all, func(r *record.Result) bool { return r.Scope == record.CrossScope }) {
 		b.WriteString("In scope cross, bandwidths are per rank.\n")
 	}
-	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.IsPrediction() }) {
+	if slices.ContainsFunc(all, (*record.Result).IsPrediction) {
 		b.WriteString("In predicted rows, 95% CI holds the model's range instead. *: extrapolated.\n")
 	}
-	if omitted > 0 {
-		fmt.Fprintf(b, "Left out: %s without a bandwidth (wrong data, failed, or a single rank).\n", textfmt.Count(omitted, "result"))
+	if omitted := slices.DeleteFunc(all, scaling.Takes); len(omitted) > 0 {
+		fmt.Fprintf(b, "Left out: %s of pairs, blocks, devices, single ranks, 0 B or unknown tests; %d failed or had wrong data.\n",
+			textfmt.Count(len(omitted), "result"), sliceutil.Count(omitted, scaling.HasFault))
 	}
 	return nil
+}
+
+func plannerRow(cell *scaling.Cell) []string {
+	m := &cell.Measurement
+	c := formatCells(m, false)
+	limit, mark := textfmt.None, cellMarks(cell)
+	if m.Limit != nil {
+		limit = m.Ceiling().Label()
+	}
+	if m.IsPrediction() {
+		c.algorithm += ", predicted"
+	}
+	if m.Model != nil {
+		limit, mark = cmp.Or(textfmt.SanitizeCell(m.Model.Bottleneck), limit), extrapolationMark(m)
+	}
+	return []string{textfmt.Size(cell.Size), terminal.CountCell(m.Nodes), terminal.CountCell(m.Ranks),
+		c.scope, c.algorithm, c.time, c.interval, c.algbw, c.busbw + mark, c.limit, c.share, limit}
 }

@@ -22,6 +22,7 @@ func formats() fmtutil.FormatList[[]record.Result] {
 		{fmtutil.TableFormat, fmtutil.Buffered(writeTable)},
 		{fmtutil.DetailFormat, fmtutil.Buffered(writeDetail)},
 		{fmtutil.PlannerFormat, fmtutil.Buffered(writePlanner)},
+		{SheetFormat, fmtutil.Buffered(writeSheet)},
 		{fmtutil.NCCLFormat, fmtutil.Buffered(writeNCCLTests)},
 		{fmtutil.CSVFormat, fmtutil.Buffered(writeCSV)},
 		{fmtutil.JSONFormat, fmtutil.Buffered(writeJSONLines)},

@@ -14,11 +14,12 @@ import (
 )
 
 // writeTable writes the default format: the run's header, a table for each operation that fits the terminal, and
-// footnotes.
+// footnotes. Grids follow, and replace the runs that they cover.
 func writeTable(b *bytes.Buffer, results []record.Result, term terminal.Terminal) error {
 	hasRatio := false
 	var intervals []string // the interval headings in use
-	for i, run := range splitRuns(results) {
+	grids, runs := splitGrids(results)
+	for i, run := range runs {
 		if i > 0 {
 			b.WriteByte('\n')
 		}
@@ -54,9 +55,15 @@ func writeTable(b *bytes.Buffer, results []record.Result, term terminal.Terminal
 			}
 		}
 	}
-	if len(results) > 0 {
+	if len(runs) > 0 {
 		b.WriteByte('\n')
-		term.Wrap(b, "", "", tableLegend(record.Measurements(results), hasRatio, intervals))
+		term.Wrap(b, "", "", tableLegend(record.Measurements(slices.Concat(runs...)), hasRatio, intervals))
+	}
+	if grids != nil {
+		if len(runs) > 0 {
+			b.WriteByte('\n')
+		}
+		grids.write(b, term)
 	}
 	return nil
 }

@@ -113,25 +113,29 @@
     });
   }
 
-  // predicted returns the chart of a plan against x, "nodes" or "bytes". Each of the chosen values of the other has a curve.
-  function predicted(at, data, x, y) {
+  // scaling returns the chart of a grid against x, "nodes" or "bytes". Each of the chosen values of the other has a curve.
+  function scaling(at, data, x, y) {
     const bus = y === 'bus', by = x === 'nodes' ? 'bytes' : 'nodes', series = [];
-    const label = { bytes, nodes: (n) => n + (n === 1 ? ' node' : ' nodes') };
+    const label = { bytes, nodes: (n) => (n || 'unknown') + (n === 1 ? ' node' : ' nodes') };
     const palette = ['intra', 'cross', 'global', 'pairs', 'bad', 'warn'].map(css);
     const value = (p) => bus ? p.bus : p.time;
-    const of = (points, key) => (points || []).filter((p) => p[by] === key && value(p) > 0).sort((a, b) => a[x] - b[x]);
+    const of = (points, key) => (points || []).filter((p) => p[by] === key && p[x] > 0 && value(p) > 0).sort((a, b) => a[x] - b[x]);
     const cross = 'path://M0 2L2 0L5 3L8 0L10 2L7 5L10 8L8 10L5 7L2 10L0 8L3 5Z';
     const dots = (name, points, color) => points.length && series.push({
       name, type: 'scatter', symbol: cross, symbolSize: 11, itemStyle: { color, opacity: 1, borderColor: css('ink'), borderWidth: 1 }, z: 3,
       data: points.map((p) => ({ value: [p[x], value(p)], text: p.text })),
     });
     const keys = data.curves[by];
-    keys.forEach((key, i) => {
-      const name = label[by](key), color = palette[i % palette.length], points = of(data.points, key);
+    const layouts = data.layouts || [''];
+    const curves = keys.flatMap((key) => layouts.map((layout) =>
+      ({ key, layout, points: of(data.points, key).filter((p) => !layout || p.layout === layout) })));
+    curves.filter((c) => !c.layout || c.points.length).forEach(({ key, layout, points }, i) => {
+      const name = label[by](key) + (layout && ', ' + layout), color = palette[i % palette.length];
+      const type = ['solid', 'dashed', 'dotted'][Math.floor(i / palette.length) % 3];
       const ends = (p) => bus ? [p.busLo, p.busHi] : p.range;
       const ranged = points.filter((p) => p.range && ends(p)[0] > 0);
       series.push({
-        name, type: 'line', symbol: 'circle', symbolSize: 10, showAllSymbol: true, lineStyle: { color, width: 2 }, itemStyle: { color },
+        name, type: 'line', symbol: 'circle', symbolSize: 10, showAllSymbol: true, lineStyle: { color, type, width: 2 }, itemStyle: { color },
         data: points.map((p) => ({ value: [p[x], value(p)], text: p.text, symbol: p.shape,
           itemStyle: p.unsure ? { color: css('card'), borderColor: color, borderWidth: 2 } : undefined })),
       });
@@ -197,8 +201,8 @@
     const add = (selector, option) => group.querySelectorAll(selector).forEach((at) => charts.push({ at, group, option: () => option(at) }));
     add('.chart.sizes', (at) => sizes(at, data, y()));
     add('.chart.changes', (at) => changes(at, data));
-    add('.chart.by-nodes', (at) => predicted(at, data, 'nodes', y()));
-    add('.chart.by-size', (at) => predicted(at, data, 'bytes', y()));
+    add('.chart.by-nodes', (at) => scaling(at, data, 'nodes', y()));
+    add('.chart.by-size', (at) => scaling(at, data, 'bytes', y()));
     add('.chart.dist', () => dist(data, size()));
     group.addEventListener('change', () => charts.filter((c) => c.group === group && c.chart).forEach(draw));
     const select = group.querySelector('select');

@@ -1,0 +1,57 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/reports/scaling"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// page returns the grids as sections with the charts of a plan.
+func (g *measuredGrids) page() pagePlan {
+	p := pagePlan{Name: "Measured by size and nodes", IsMeasured: true, Basis: append(slices.Clip(g.facts), headerRow{"note", g.legend()})}
+	for i, t := range g.tables {
+		p.Groups = append(p.Groups, newMeasuredGroup(fmt.Sprintf("m%d", i), t))
+	}
+	return p
+}
+
+func newMeasuredGroup(id string, t *scaling.Table) planGroup {
+	g := planGroup{ID: id, Heading: textfmt.SanitizeCell(t.Op), IsMeasured: true, Notes: gridNotes(t)}
+	g.Detail = strings.TrimLeft(strings.TrimPrefix(t.Title, g.Heading), ", ")
+	g.Grid = measuredGrid(t).pageTable("Measured "+GridUnit(t.Sizes), sliceutil.Map(t.Columns, columnText))
+	g.Grid.Label = g.Grid.Name + ", " + t.Title + " " + id
+	if layouts := sliceutil.Distinct(sliceutil.Map(t.Columns, layoutText)); len(layouts) > 1 {
+		g.Chart.Layouts = layouts
+	}
+	for _, c := range t.Cells {
+		m := c.Measurement
+		m.Stats.Interval = nil
+		if c.Launches > 1 {
+			m.Stats.Interval = &[2]float64{c.Fastest, c.Slowest}
+		}
+		p, ok := newCurvePoint(&m, "")
+		if !ok {
+			continue
+		}
+		p.Unsure = cellMarks(c) != ""
+		p.Text = fmt.Sprintf("%s: %s, busbw %s GB/s", placeText(c), textfmt.Time(m.Stats.Median), textfmt.OptionalRate(m.Busbw()))
+		g.HasBusbw = g.HasBusbw || p.Bus != nil
+		g.Chart.Points = append(g.Chart.Points, planPoint{curvePoint: p, Nodes: c.Nodes, Layout: layoutText(c.Column)})
+	}
+	if len(g.Chart.Points) > 0 {
+		g.chooseCurves(t.Sizes, slices.Compact(sliceutil.Map(t.Columns, func(c scaling.Column) int { return c.Nodes })))
+	}
+	return g
+}
+
+// layoutText is equal for the columns that one curve over the nodes may connect.
+func layoutText(c scaling.Column) string {
+	if c.Nodes == 0 {
+		return textfmt.Count(c.Ranks, "rank")
+	}
+	return fmt.Sprintf("%.4g per node", float64(c.Ranks*c.Groups)/float64(c.Nodes))
+}

@@ -1,0 +1,192 @@
+// Package scaling arranges results in tables of sizes by numbers of nodes and ranks.
+//
+// A cell is a measurement, or the median of repeats of the same test. Tests that differ in a recorded setting, in their engine or in
+// their hardware get a table each; traits.go lists what counts. Wrong data in any repeat takes the cell's bandwidth away.
+//
+// This package is not API.
+package scaling
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// A Table holds the results of one test.
+type Table struct {
+	Op string
+	// Difference names what sets the table apart from the others of its operation, and from a test of all ranks. It may be "".
+	Difference string
+	Title      string // the operation, type, reduction, engine and placement, and the rest of Difference
+	Whole      bool   // one group has all ranks
+	Columns    []Column
+	Sizes      []int64 // as requested, in ascending order
+	Cells      []*Cell // by column, then by size; what was not measured has none
+}
+
+// A Column is the extent of a test.
+type Column struct {
+	Nodes  int // 0 if a log does not show them
+	Ranks  int // per group
+	Groups int
+}
+
+func (c Column) compare(o Column) int {
+	return cmp.Or(c.Nodes-o.Nodes, c.Ranks-o.Ranks, c.Groups-o.Groups)
+}
+
+// A Place identifies a cell of a table.
+type Place struct {
+	Column Column
+	Size   int64 // bytes, as requested
+}
+
+func placeOf(r *record.Result) Place {
+	return Place{Column{Nodes: r.Nodes, Ranks: r.Ranks, Groups: max(r.Groups, 1)}, r.NominalBytes()}
+}
+
+// A Cell merges all repeats of a test at one place. Each launch of each run is a repeat.
+type Cell struct {
+	record.Measurement
+	Place
+	Fastest, Slowest float64 // seconds of the repeats; 0 if none was timed
+}
+
+// MaxSpread is how much longer than the fastest repeat the slowest may take, as a fraction, for them to agree.
+const MaxSpread = 0.10
+
+// Valid reports whether the cell has a time that counts.
+func (c *Cell) Valid() bool { return c.Timed && !c.HasWrongData() }
+
+// Disagrees reports whether the repeats differ by more than MaxSpread.
+func (c *Cell) Disagrees() bool { return c.Valid() && c.Slowest > (1+MaxSpread)*c.Fastest }
+
+// BusbwAt returns the GB/s that the cell's collective has if it takes so many seconds, or 0 if it has no bandwidth.
+func (c *Cell) BusbwAt(seconds float64) float64 {
+	gbps, ok := c.Busbw()
+	if !ok || seconds <= 0 {
+		return 0
+	}
+	return gbps * c.Stats.Median / seconds
+}
+
+func newCell(place Place, repeats []*record.Result) *Cell {
+	launches := sliceutil.Map(repeats, func(r *record.Result) record.Result { return *r })
+	c := &Cell{Measurement: record.MergeLaunches(launches), Place: place}
+	for _, r := range repeats {
+		if isTimed(r) {
+			t := r.LaunchTime()
+			c.Fastest, c.Slowest = min(cmp.Or(c.Fastest, t), t), max(c.Slowest, t)
+		}
+	}
+	return c
+}
+
+func isTimed(r *record.Result) bool { return r.Error == "" && len(r.Seconds) > 0 }
+
+// HasFault reports whether r failed or has wrong data.
+func HasFault(r *record.Result) bool { return r.Error != "" || r.HasWrongData() }
+
+// Takes reports whether r belongs in a table: it is a known collective that moves data, and not a test of pairs, blocks or devices.
+func Takes(r *record.Result) bool {
+	_, err := collectives.ParseOp(r.Op)
+	isCollective := err == nil && (r.HasStandardScope() || r.Scope == "") && len(r.Blocks) == 0 && r.Incident == nil
+	hasOutcome := isTimed(r) || HasFault(r) || r.IsPrediction()
+	return isCollective && hasOutcome && r.Ranks > 1 && r.Bytes > 0
+}
+
+// Tables arranges the results that it Takes. The tables of an operation are adjacent, in the order of their first results.
+func Tables(results []record.Result) (tables []*Table) {
+	taken := sliceutil.Filter(sliceutil.Pointers(results), Takes)
+	machines := machinesOf(results)
+	for _, ofOp := range sliceutil.GroupBy(taken, func(r *record.Result) string { return r.Op }) {
+		var tests []*test
+		for _, same := range sliceutil.GroupBy(ofOp, func(r *record.Result) string { return traitsOf(r, machines).key() }) {
+			tests = append(tests, byPlacement(traitsOf(same[0], machines), same)...)
+		}
+		tests = joinSingleNodes(tests)
+		differing := differingTraits(tests)
+		for _, t := range tests {
+			tables = append(tables, t.table(differing))
+		}
+	}
+	return tables
+}
+
+// A test holds the results of one table.
+type test struct {
+	traits  traits
+	results []*record.Result
+}
+
+// byPlacement separates the results out of place from those in place. Where a run measured both, the one in place adds only its faults.
+func byPlacement(common traits, results []*record.Result) (tests []*test) {
+	type runPlace struct {
+		run   string
+		place Place
+	}
+	var outOfPlace, inPlace []*record.Result
+	hasTwin := map[runPlace]bool{}
+	for _, r := range results {
+		if !r.InPlace {
+			outOfPlace = append(outOfPlace, r)
+			hasTwin[runPlace{r.Run, placeOf(r)}] = true
+		}
+	}
+	for _, r := range results {
+		switch {
+		case !r.InPlace:
+		case !hasTwin[runPlace{r.Run, placeOf(r)}]:
+			inPlace = append(inPlace, r)
+		case HasFault(r):
+			outOfPlace = append(outOfPlace, r)
+		}
+	}
+	for _, part := range [][]*record.Result{outOfPlace, inPlace} {
+		if len(part) > 0 {
+			t := &test{traits: maps.Clone(common), results: part}
+			t.traits[trait{kind: placement}] = part[0].Placement()
+			tests = append(tests, t)
+		}
+	}
+	return tests
+}
+
+func onOneNode(r *record.Result) bool { return r.Nodes == 1 }
+
+// joinSingleNodes moves each test on one node into the series that lacks it and only adds traits of the network, the fewer the better.
+// One node has no network, and NCCL logs a variable only when it reads it.
+func joinSingleNodes(tests []*test) []*test {
+	for _, alike := range sliceutil.GroupBy(tests, func(t *test) string { return t.traits.withoutNetwork().key() }) {
+		open := sliceutil.Filter(alike, func(t *test) bool { return !slices.ContainsFunc(t.results, onOneNode) })
+		slices.SortStableFunc(open, func(a, b *test) int { return len(a.traits) - len(b.traits) })
+		for _, single := range sliceutil.Filter(alike, func(t *test) bool { return sliceutil.All(t.results, onOneNode) }) {
+			if i := slices.IndexFunc(open, func(t *test) bool { return t.traits.includes(single.traits) }); i >= 0 {
+				open[i].results = append(open[i].results, single.results...)
+				single.results = nil
+				open = slices.Delete(open, i, i+1)
+			}
+		}
+	}
+	return sliceutil.Filter(tests, func(t *test) bool { return t.results != nil })
+}
+
+func (t *test) table(differing []trait) *Table {
+	op := t.results[0].Op
+	table := &Table{
+		Op: op, Difference: t.traits.describe(differing), Title: t.traits.title(op, differing), Whole: t.traits[trait{kind: grouping}] == "",
+	}
+	for _, repeats := range sliceutil.GroupBy(t.results, placeOf) {
+		table.Cells = append(table.Cells, newCell(placeOf(repeats[0]), repeats))
+	}
+	slices.SortFunc(table.Cells, func(a, b *Cell) int { return cmp.Or(a.Column.compare(b.Column), cmp.Compare(a.Size, b.Size)) })
+	table.Columns = slices.Compact(sliceutil.Map(table.Cells, func(c *Cell) Column { return c.Column }))
+	sizes := sliceutil.Map(table.Cells, func(c *Cell) int64 { return c.Size })
+	slices.Sort(sizes)
+	table.Sizes = slices.Compact(sizes)
+	return table
+}

@@ -1,0 +1,251 @@
+package scaling
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// A trait is a respect in which two results must agree to be of the same test.
+type trait struct {
+	kind traitKind
+	name string // of a setting
+}
+
+type traitKind int
+
+// The kinds, in the order in which they are named.
+const (
+	datatype traitKind = iota
+	engine
+	placement
+	grouping
+	tool
+	memory
+	algorithm
+	root
+	mode
+	aggregate
+	options
+	layout
+	gpuModel
+	nicModel
+	systemModel
+	ncclVersion
+	network
+	setting
+)
+
+func (t trait) compare(o trait) int {
+	return cmp.Or(cmp.Compare(t.kind, o.kind), strings.Compare(t.name, o.name))
+}
+
+// traits holds the words for each trait that a result has.
+type traits map[trait]string
+
+func traitsOf(r *record.Result, machines map[launchSite]traits) traits {
+	all := traits{}
+	site := siteOf(r)
+	if machines[site] == nil { // nothing ran on these nodes
+		site.nodes = anyNodes
+	}
+	maps.Copy(all, machines[site])
+	all.set(datatype, "", textfmt.Words(r.Dtype, r.Redop))
+	all.set(engine, "", r.Engine)
+	all.set(grouping, "", groupingText(r))
+	all.set(memory, "memory ", r.Memory)
+	all.set(mode, "", r.Mode)
+	unsplit := *r
+	unsplit.Split = nil // the grouping has it
+	all.set(options, "", unsplit.Variant())
+	all.set(layout, "", r.RankLayout())
+	if r.IsImported() {
+		all.set(tool, "", r.Source)
+	}
+	switch {
+	case r.Model != nil:
+		all.set(engine, "model of ", r.Model.Engine)
+		all.set(algorithm, "algorithm ", r.Model.Algorithm)
+	case r.Algorithm != record.NCCLEngine && !strings.EqualFold(r.Algorithm, r.Config["NCCL_ALGO"]), r.Auto:
+		all.set(algorithm, "algorithm ", r.RequestedAlgorithm())
+	}
+	if r.Root != nil {
+		all.set(root, "root ", strconv.Itoa(*r.Root))
+	}
+	if r.Aggregate > 1 {
+		all.set(aggregate, "", fmt.Sprintf("%d at a time", r.Aggregate))
+	}
+	for name, value := range Settings(r) {
+		all[trait{setting, name}] = name + "=" + value
+	}
+	return all
+}
+
+func (all traits) set(kind traitKind, prefix, value string) {
+	if value != "" {
+		all[trait{kind: kind}] = prefix + value
+	}
+}
+
+// Settings returns the settings of r that can affect its speed, without secrets. Those for logging and the rendezvous
+// often have another value in each job.
+func Settings(r *record.Result) map[string]string {
+	settings := maps.Clone(record.Redact(r.Config))
+	maps.DeleteFunc(settings, func(name, value string) bool {
+		isForLogging := strings.HasPrefix(name, "NCCL_DEBUG") || strings.HasSuffix(name, "_DUMP_FILE")
+		return value == "" || isForLogging || name == "NCCL_COMM_ID" || name == "NCCL_HOSTID" || name == record.ImportedGPU
+	})
+	return settings
+}
+
+// groupingText returns "" if one group has all ranks, whatever its scope is called.
+func groupingText(r *record.Result) string {
+	switch {
+	case r.Split != nil:
+		return "split " + r.SplitRule().String()
+	case r.Groups <= 1:
+		return ""
+	case r.Scope == record.CrossScope:
+		return "scope cross (per rank)"
+	case r.Scope == record.IntraScope && r.Nodes > 1:
+		return "scope intra (per node)"
+	}
+	return "split into groups"
+}
+
+// A launchSite identifies the results that ran on the same machines in the same way. Not each of them records how.
+type launchSite struct {
+	run, engine string
+	nodes       int
+}
+
+const anyNodes = -1
+
+func siteOf(r *record.Result) launchSite { return launchSite{r.Run, r.Engine, r.Nodes} }
+
+// machinesOf returns the traits of the hardware and the network at each site, and under anyNodes those of a run's last site.
+func machinesOf(results []record.Result) map[launchSite]traits {
+	machines := map[launchSite]traits{}
+	for _, atSite := range sliceutil.GroupBy(sliceutil.Pointers(results), siteOf) {
+		if sliceutil.All(atSite, func(r *record.Result) bool { return r.Error != "" }) {
+			continue
+		}
+		all, site := traits{}, siteOf(atSite[0])
+		for _, r := range atSite {
+			all.set(gpuModel, "", r.GPUModelName())
+			all.set(nicModel, "", inventoryValues(r, record.ItemNIC))
+			all.set(systemModel, "", inventoryValues(r, record.ItemSystem))
+			all.set(ncclVersion, "NCCL ", r.Effective[record.NCCLVersion])
+			all.set(network, "", networkText(r))
+		}
+		machines[site] = all
+		site.nodes = anyNodes
+		machines[site] = all
+	}
+	return machines
+}
+
+func inventoryValues(r *record.Result, name string) string {
+	for _, item := range r.Inventory {
+		if item.Name == name {
+			values := sliceutil.Map(item.Values, func(v record.InventoryValue) string { return v.Value })
+			slices.Sort(values)
+			return strings.Join(values, " and ")
+		}
+	}
+	return ""
+}
+
+// networkText names a lesser network. Most logs show none, and must not be kept apart from those that show RDMA.
+func networkText(r *record.Result) string {
+	switch overTCP := r.UsesLink(record.LinkTCP) || ncclpath.Presumed(r).Sockets; {
+	case r.Nodes == 1 || !overTCP:
+		return ""
+	case r.OneMachine:
+		return "over loopback"
+	}
+	return "over TCP"
+}
+
+func (t trait) isOfNetwork() bool {
+	prefixes := []string{
+		"NCCL_IB", "NCCL_NET", "NCCL_SOCKET", "NCCL_NSOCKS", "NCCL_CROSS_NIC", "NCCL_PXN", "NCCL_P2P_NET", "NCCL_P2P_PXN", "NCCL_COLLNET",
+		"NCCL_NCHANNELS_PER_NET", "NCCL_GDR", "NCCL_DMABUF", "FI_", "OFI_NCCL_", "aws_ofi_",
+	}
+	return t.kind == network || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(t.name, prefix) })
+}
+
+func (all traits) withoutNetwork() traits {
+	rest := maps.Clone(all)
+	maps.DeleteFunc(rest, func(t trait, _ string) bool { return t.isOfNetwork() })
+	return rest
+}
+
+func (all traits) includes(some traits) bool {
+	for t, words := range some {
+		if all[t] != words {
+			return false
+		}
+	}
+	return true
+}
+
+// key is equal for equal traits.
+func (all traits) key() string {
+	var key []byte
+	for _, t := range slices.SortedFunc(maps.Keys(all), trait.compare) {
+		key = append(key, 0, byte(t.kind))
+		key = append(key, all[t]...)
+	}
+	return string(key)
+}
+
+// differingTraits returns the traits in which tests differ, and always the grouping.
+func differingTraits(tests []*test) []trait {
+	agreeing := map[trait]int{} // the tests that agree with the first
+	for _, one := range tests {
+		for t, words := range one.traits {
+			n := agreeing[t]
+			if words == tests[0].traits[t] {
+				n++
+			}
+			agreeing[t] = n
+		}
+	}
+	maps.DeleteFunc(agreeing, func(t trait, n int) bool { return n == len(tests) && t.kind != grouping })
+	return slices.SortedFunc(maps.Keys(agreeing), trait.compare)
+}
+
+// maxTraitLen bounds the characters of a trait. Lists of adapters are long, and may differ only near their end.
+const maxTraitLen = 200
+
+// describe returns the words for some of the traits, fit for printing.
+func (all traits) describe(some []trait) string {
+	var parts, unset []string
+	for _, t := range some {
+		if words := all[t]; words != "" {
+			parts = append(parts, textfmt.Sanitize(words, maxTraitLen))
+		} else if t.kind == setting {
+			unset = append(unset, textfmt.SanitizeCell(t.name))
+		}
+	}
+	if unset != nil {
+		parts = append(parts, "without "+textfmt.Some(unset))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (all traits) title(op string, differing []trait) string {
+	named := sliceutil.Filter(differing, func(t trait) bool { return t.kind != datatype })
+	named = append(named, trait{kind: engine}, trait{kind: placement}, trait{kind: aggregate}, trait{kind: options}, trait{kind: network})
+	slices.SortFunc(named, trait.compare)
+	return textfmt.Words(op, all[trait{kind: datatype}]) + ", " + all.describe(slices.Compact(named))
+}
