@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
 )
@@ -66,6 +67,39 @@ func TestPairsStoresItsLimits(t *testing.T) {
 		}
 		if out, errs, code := clitest.Run(t, "report", f.Output); code != c.exit {
 			t.Errorf("%s: report: status %d, want %d\n%s%s", c.name, code, c.exit, out, errs)
+		}
+	}
+}
+
+// Without limits, four nodes can neither pass nor all fail.
+func TestAcceptanceStoresItsPairLimits(t *testing.T) {
+	t.Parallel()
+	strict, err := profile.Parse(strings.NewReader("name: x\nlimits: [{test: pair, at_least: 50, unit: GB/s, source: a test}]"), "a test")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		name    string
+		min     float64
+		profile *profile.Profile
+		want    string
+	}{
+		{name: "none", want: "UNKNOWN:"},
+		{name: "--min", min: 47, want: "PASS:"},
+		{name: "a profile", profile: strict, want: "FAIL:"},
+	} {
+		o := measure.AcceptOptions{PairTests: defaultPairTests(), Profile: c.profile, Out: t.TempDir(), AdaptCommand: strings.Clone}
+		o.MinGBps, o.MinBothGBps = c.min, c.min
+		sim := &simcluster.Cluster{Nodes: 4, Ranks: 1}
+		synctest.Test(t, func(t *testing.T) {
+			if _, err := measure.Accept(t.Context(), simulatedSetup(sim), o); err != nil {
+				t.Fatal(err)
+			}
+		})
+		for _, from := range []string{o.Out, filepath.Join(o.Out, "results.jsonl.zst")} {
+			if out, errs, _ := clitest.Run(t, "pairs", "--from", from); !strings.Contains(out, c.want) {
+				t.Errorf("%s: pairs --from %s: want %s\n%s%s", c.name, from, c.want, out, errs)
+			}
 		}
 	}
 }
