@@ -335,7 +335,7 @@ test-histories-more: ## 400 histories of each command after those of CI
 # Then workers and commands are killed and stopped during accept, pairs, sweep, watch and run --soak, on loopback.
 # Runs and pair tests must also name the node behind a slow link.
 .PHONY: faults
-SLOW_LINKS := TestLossyNode|TestPairsFindATinyLink|TestRunNamesStraggler|TestFaultsInLinks
+SLOW_LINKS := TestLossyNode|TestPairsFindATinyLink|TestRunNamesStraggler|TestFaultsInLinks|TestSeriesAgrees
 faults: build ## what happens when a node fails during a command (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 15m -v -run 'TestFaultMatrix|$(SLOW_LINKS)' $(E2E)
 	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup|TestHeals' $(E2E) -command-faults

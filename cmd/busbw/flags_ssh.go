@@ -97,7 +97,7 @@ func (c *clusterFlags) checkSSH(fl *pflag.FlagSet) error {
 		return fmt.Errorf("--ssh-program %q: expected the path of a program", c.ssh.program)
 	}
 	if c.command != record.AcceptVerb { // a delivery may have more nodes than a re-test
-		c.ssh.minHosts, _ = fl.GetInt("nodes") // 0 if the command lacks the flag
+		c.ssh.minHosts = neededNodes(fl)
 	}
 	return c.ssh.checkCount(len(c.hostsToStart()))
 }

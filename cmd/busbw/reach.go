@@ -44,7 +44,7 @@ func (c *clusterFlags) withLauncher(command string) string {
 		return remedy + "; then " + c.withLauncher("busbw "+rest)
 	}
 	if !strings.HasPrefix(command, "busbw ") || strings.HasPrefix(command, "busbw report ") ||
-		strings.HasPrefix(command, "busbw profile ") {
+		strings.HasPrefix(command, "busbw profile ") || strings.HasPrefix(command, "busbw plan ") {
 		return command
 	}
 	if c.source() != fromSlurm {

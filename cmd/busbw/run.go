@@ -48,6 +48,7 @@ func (f *runFlags) newCommand() *cobra.Command {
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
   busbw run --ssh 'gpu-[01-16]' --scope intra,cross
+  busbw run --ssh 'gpu-[01-16]' --engine nccl --nodes 1,2,4,8,16 -e 4G
   busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h`,
 		Args: noArgs,
 		RunE: f.run,
@@ -67,9 +68,10 @@ func (f *runFlags) newCommand() *cobra.Command {
 	f.addNodeFlags(cmd, trialShape)
 	fl.Lookup("local").Usage += localOnNCCL + ", as it is on two or three GPUs"
 	f.addWaitFlags(fl)
+	f.allowNodeList(fl)
 	formatFlag(fl, &f.format, render.Formats())
 	fl.Float64Var(&f.MinGBps, "min", 0,
-		"minimum busbw in GB/s of each operation and scope, at its best size; exit status 3 if missed (0: none)")
+		"minimum busbw in GB/s of each operation, scope and node count, at its best size; exit status 3 if missed (0: none)")
 	f.profile.add(fl, profileUsage, orderedNetwork)
 	fl.StringVar(&f.Output, "output", "", "results file (default results/TIME-ID.jsonl.zst)")
 	fl.StringVar(&f.Resume, "resume", "", "resume the run that wrote this results file; stored results are not measured again")
@@ -164,6 +166,9 @@ func (f *runFlags) valid() error {
 	if f.Repeat < 0 || f.Repeat > 0 && f.Launches > 1 {
 		return fmt.Errorf("--soak %s: expected a duration such as 24h, without --launches (failed launches are restarted anyway)",
 			f.Repeat)
+	}
+	if f.Repeat > 0 && len(f.Counts) > 1 {
+		return errors.New("--soak and -N 0 repeat on one set of nodes: give --nodes one number")
 	}
 	return f.checkPlacement(f.Request)
 }

@@ -49,6 +49,7 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	verdict.AddPacketLoss(&c, got.Incidents)
 	verdict.MarkEnd(&c, end)
 	c.SweepWith(f.cluster.withLauncher(f.onSameRanks("sweep")))
+	verdict.AdvisePlan(&c, got.Results, []string{got.Stored.Path})
 	hasNoOtherStep := c.Next == "" || f.machineGPUs > 1 // the next step of a trial is always the whole machine
 	if note, command := f.wholeNode(got.Results); note != "" {
 		c.Note = strings.TrimSuffix(note+"; "+c.Note, "; ")

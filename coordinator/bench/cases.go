@@ -63,9 +63,9 @@ func (c Case) String() string {
 // size returns the bytes of the case's buffer, after rounding.
 func (c Case) size() int64 { return c.count * int64(c.dtype.Size()) }
 
-// maxCases bounds the cases of a request, which -d all, -o all and -r all multiply. It is the number of records that
+// MaxCases bounds the cases of a request, which -d all, -o all and -r all multiply. It is the number of records that
 // a results file may have.
-const maxCases = 1 << 18
+const MaxCases = 1 << 18
 
 // Cases expands the request into the cases for these nodes, in the order in which they run. The notes explain what
 // is skipped. It returns an error if nothing can run as requested.
@@ -101,14 +101,14 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 					return nil, nil, err
 				}
 				native, notes = append(native, cs), textfmt.AppendUnique(notes, ns...)
-				if total += len(r.forEngines(cs)); total > maxCases {
+				if total += len(r.forEngines(cs)); total > MaxCases {
 					return nil, nil, fmt.Errorf("more than %d results, which is the limit of a results file: "+
-						"give fewer sizes, types, reductions or roots", maxCases)
+						"give fewer sizes, types, reductions or roots", MaxCases)
 				}
 			}
 		}
 	}
-	for _, cs := range native { // after the check of maxCases, because each count builds a schedule
+	for _, cs := range native { // after the check of MaxCases, because each count builds a schedule
 		for placements := range slices.Chunk(cs, max(1, len(r.InPlace))) {
 			pieces := r.piecesOf(placements[0], false)
 			for i := range placements {
@@ -147,6 +147,14 @@ func skipReason(scope string, nodes []launch.Node) string {
 // SkippedScopes returns the scopes of the request that these nodes cannot measure.
 func (r *Request) SkippedScopes(nodes []launch.Node) []string {
 	return slices.DeleteFunc(slices.Clone(r.Scopes), func(scope string) bool { return skipReason(scope, nodes) == "" })
+}
+
+// HasPeers reports whether some scope of the request has a group of several ranks on these nodes.
+func (r *Request) HasPeers(nodes []launch.Node) bool {
+	return slices.ContainsFunc(r.Scopes, func(scope string) bool {
+		g, err := r.groupingOf(scope, nodes)
+		return err == nil && slices.ContainsFunc(g.groups, func(group []int) bool { return len(group) > 1 })
+	})
 }
 
 // firstCase returns a case of an operation that still lacks its algorithm and size.

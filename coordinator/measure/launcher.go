@@ -53,16 +53,17 @@ func (l *launcher) reserve(ctx context.Context, members []cluster.Member) error 
 	return err
 }
 
-// resumeOrder puts the members into the order in which a run began, if they are its hosts.
+// resumeOrder puts the members into the order in which a run began. Those that a series has not reached come last.
 func (l *launcher) resumeOrder(hosts []string) {
-	if !slices.Equal(slices.Sorted(slices.Values(hosts)), slices.Sorted(slices.Values(hostNames(l.members)))) {
+	places := map[string]int{} // negative, so that they sort before the others
+	for i, host := range hosts {
+		places[host] = i - len(hosts)
+	}
+	begun := sliceutil.Filter(hostNames(l.members), func(host string) bool { return places[host] < 0 })
+	if !slices.Equal(slices.Sorted(slices.Values(hosts)), slices.Sorted(slices.Values(begun))) {
 		return
 	}
-	places := map[string]int{}
-	for i, host := range hosts {
-		places[host] = i
-	}
-	l.members = slices.SortedFunc(slices.Values(l.members), func(a, b cluster.Member) int { return places[a.Host] - places[b.Host] })
+	l.members = slices.SortedStableFunc(slices.Values(l.members), func(a, b cluster.Member) int { return places[a.Host] - places[b.Host] })
 	l.knownFor = l.members
 }
 

@@ -22,6 +22,9 @@ type progress struct {
 	launch, launches int
 	done, cases      int       // in this launch
 	lastLine         time.Time // when the last progress line was printed
+
+	count   string   // in a series: "4 nodes, "
+	printed []string // the header of its previous count, which is not repeated
 }
 
 // maxListedNodes is the number of nodes that a line of the header lists.
@@ -41,18 +44,31 @@ func nodeLines(nodes []launch.Node) (lines []string) {
 	return lines
 }
 
+// startCount names the hosts of the next count of a series.
+func (s *progress) startCount(nodes []launch.Node, index, counts int) {
+	s.bar.Clear()
+	s.count = textfmt.Count(len(nodes), "node") + ", "
+	terminal.Notice(s.errs, fmt.Sprintf("node count %d of %d: %s", index+1, counts, textfmt.HostlistArgument(launch.Hosts(nodes))))
+}
+
 // start resets the progress for a launch. Before the first launch it prints the header.
 func (s *progress) start(nodes []launch.Node, facts []string, launch, cases int) {
 	s.bar.Clear()
 	if launch == 0 {
-		for _, f := range append(nodeLines(nodes), facts...) {
-			terminal.Notice(s.errs, f)
+		header := append(nodeLines(nodes), facts...)
+		for _, line := range header {
+			if !slices.Contains(s.printed, line) {
+				terminal.Notice(s.errs, line)
+			}
+		}
+		if s.count != "" {
+			s.printed = header
 		}
 	}
 	s.cases, s.done, s.launch, s.lastLine = cases, 0, launch, time.Now()
-	s.bar = terminal.NewBar(s.errs, cases, "measuring")
+	s.bar = terminal.NewBar(s.errs, cases, s.count+"measuring")
 	if s.launches > 1 {
-		s.bar.Describe(fmt.Sprintf("launch %d of %d", launch+1, s.launches))
+		s.bar.Describe(fmt.Sprintf("%slaunch %d of %d", s.count, launch+1, s.launches))
 	}
 }
 
@@ -77,7 +93,7 @@ func (s *progress) advance() {
 	// Live rows already show the progress.
 	if s.live == nil && time.Since(s.lastLine) > 10*time.Second {
 		s.lastLine = time.Now()
-		fmt.Fprintf(s.errs, "launch %d: %d of %s measured\n", s.launch+1, s.done, textfmt.Count(s.cases, "case"))
+		fmt.Fprintf(s.errs, "%slaunch %d: %d of %s measured\n", s.count, s.launch+1, s.done, textfmt.Count(s.cases, "case"))
 	}
 }
 

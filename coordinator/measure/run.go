@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -24,6 +25,7 @@ import (
 type RunOptions struct {
 	Request        *bench.Request
 	Launches       int
+	Counts         []int               // of nodes, ascending; several make the run a series, which excludes Repeat
 	MinGBps        float64             // stored with the results, for their conclusion
 	ForProfile     bool                // a profile will judge the results, so they record the network
 	Freedom        *Freedom            // with ForProfile: what the profile may choose; nil: nothing
@@ -42,7 +44,7 @@ type Outcome struct {
 	Profile   string        // after a run without one: a profile that has limits for these GPUs, or ""
 }
 
-// Run measures every case of a request in each launch.
+// Run measures every case of a request in each launch, on each node count.
 func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	id := NewID()
 	file, err := openResults(id, o.Output, o.Resume)
@@ -57,35 +59,34 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		id = file.stored[0].Run // a resumed run keeps its ID
 	}
 	err = s.withCluster(ctx, id, func(l *launcher) error {
+		if o.isSeries() && slices.Max(o.Counts) > len(l.members) {
+			return fmt.Errorf("--nodes needs %d workers, but the cluster has %d", slices.Max(o.Counts), len(l.members))
+		}
 		if err := l.reserve(ctx, l.members); err != nil {
 			return err
 		}
 		if len(file.stored) > 0 {
-			l.resumeOrder(file.stored[0].Hosts)
+			l.resumeOrder(slices.MaxFunc(file.stored, func(a, b record.Result) int { return a.Nodes - b.Nodes }).Hosts)
 		}
-		o, err := l.followProfile(ctx, o, file)
+		o, err := l.followProfile(ctx, o.withSeriesScopes(), file)
 		if err != nil {
 			return err
 		}
 		s.printNotes(o.Request.Notes)
 		l.adoptDefaults(ctx, o.Request)
-		w, err := o.planWorkload(ctx, l, file)
+		loads, err := o.planWorkloads(ctx, l, file)
 		if err != nil {
 			return err
 		}
 		show := &progress{errs: s.Errs, live: o.Row, launches: o.Launches}
 		defer func() { show.bar.Clear() }()
 		if o.Repeat > 0 {
-			out, err = l.repeat(ctx, w, o.Repeat, file, show)
+			l.restoreCalibration(file.stored)
+			out, err = l.repeat(ctx, loads[0], o.Repeat, file, show)
 			return cmp.Or(err, l.storeLosses(file))
 		}
-		out.Results = file.stored
-		defer func() { out.Results = record.WithoutRetried(out.Results) }()
-		for number := 0; number < o.Launches && err == nil; number++ {
-			var got []record.Result
-			got, err = l.measureLaunch(ctx, w, number, file, show)
-			out.Results = append(out.Results, got...)
-		}
+		got, err := l.measureCounts(ctx, o, loads, file, show)
+		out.Results = record.WithoutRetried(slices.Concat(file.stored, got))
 		if err == nil && !o.ForProfile {
 			out.Profile = l.fittingProfile(ctx, out.Results)
 		}
@@ -127,40 +128,68 @@ func (w workload) withTask(r record.Result) record.Result {
 	return r
 }
 
-// planWorkload expands the request into cases. With --resume, it verifies that they continue the stored run.
-func (o RunOptions) planWorkload(ctx context.Context, l *launcher, file *resultFile) (w workload, err error) {
-	req := o.Request
+// planWorkloads expands the request into the cases of each count. With --resume, it verifies that they continue the stored run.
+func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *resultFile) ([]workload, error) {
 	nodes, err := launch.Nodes(l.members, l.Ranks)
 	if err != nil {
-		return w, err
+		return nil, err
 	}
-	if len(file.stored) > 0 {
-		if err := req.CheckSameSetup(file.stored, nodes); err != nil {
-			return w, resumeError(file.Path, err)
+	if err := o.checkSameSetup(file.stored, nodes); err != nil {
+		return nil, resumeError(file.Path, err)
+	}
+	skipped, begun := o.fitScopes(nodes), unfinished(file.stored)
+	loads := o.divide(o.Request, nodes)
+	if len(loads) < len(o.Counts) {
+		l.printNotes([]string{"skipping 1 node: its groups would have a single rank, which has no bandwidth"})
+	}
+	if err := l.fitSizes(ctx, nodes, begun, loads); err != nil {
+		return nil, err
+	}
+	l.fitDtypes(ctx, nodes, sliceutil.Map(loads, func(w workload) *bench.Request { return w.req })...)
+	planned, err := o.expand(loads, true)
+	if err == nil && begun != nil && begun[0].Planned != planned {
+		planned, err = o.expand(loads, false) // an older release began this run
+	}
+	if err != nil {
+		return nil, err
+	}
+	for i := range loads {
+		w := &loads[i]
+		w.omitted, w.minGBps, w.skipped = missingSettings(file.stored), o.MinGBps, skipped
+		if own := o.storedOn(file.stored, len(w.nodes)); len(own) > 0 {
+			w.req.MaxPorts = bench.PortsPerRank(own) // earlier releases used one port per rank
 		}
-		l.known.Restore(file.stored)
-		req.MaxPorts = bench.PortsPerRank(file.stored) // earlier releases used one port per rank
+		if o.Repeat > 0 {
+			continue
+		}
+		w.req.Planned = planned
+		if err := w.req.CheckSameCases(o.storedOn(begun, len(w.nodes)), w.nodes, w.cases); err != nil {
+			return nil, resumeError(file.Path, err)
+		}
 	}
-	skipped := o.fitScopes(nodes)
-	if err := l.fitSizes(ctx, nodes, unfinished(file.stored), req); err != nil {
-		return w, err
+	return loads, nil
+}
+
+// expand gives the workloads their cases, and returns the number of results that they plan together.
+func (o RunOptions) expand(loads []workload, skipDuplicateScope bool) (planned int, err error) {
+	cases := 0
+	for i, w := range loads {
+		w.req.SkipDuplicateScope = skipDuplicateScope
+		if loads[i], err = newWorkload(w.req, w.nodes); err != nil {
+			return 0, o.countError(w, err)
+		}
+		if cases += len(loads[i].cases); cases > bench.MaxCases {
+			return 0, UsageError{fmt.Errorf("more than %d results, which is the limit of a results file: "+
+				"give fewer node counts or sizes", bench.MaxCases)}
+		}
 	}
-	l.fitDtypes(ctx, nodes, req)
-	req.SkipDuplicateScope = true
-	w, err = newWorkload(req, nodes)
-	if n := len(file.stored); err == nil && n > 0 && file.stored[0].Planned > n && file.stored[0].Planned != len(w.cases)*o.Launches {
-		req.SkipDuplicateScope = false // an older release began this run
-		w, err = newWorkload(req, nodes)
-	}
-	w.omitted, w.minGBps, w.skipped = missingSettings(file.stored), o.MinGBps, skipped
-	if err != nil || o.Repeat > 0 {
-		return w, err
-	}
-	req.Planned = len(w.cases) * o.Launches
-	if err := req.CheckSameCases(file.stored, nodes, w.cases); err != nil {
-		return w, resumeError(file.Path, err)
-	}
-	return w, nil
+	return cases * o.Launches, nil
+}
+
+// restoreCalibration starts the members with what their stored results have determined, if there are any.
+func (l *launcher) restoreCalibration(stored []record.Result) {
+	l.known, l.knownFor = bench.Calibration{}, l.members
+	l.known.Restore(stored)
 }
 
 // unfinished returns the stored results if their run has planned more, and otherwise nil.
@@ -174,7 +203,7 @@ func unfinished(stored []record.Result) []record.Result {
 // fitScopes leaves out the default scopes that nodes with unequal numbers of ranks do not have. It returns the scopes that the user
 // will miss, and why.
 func (o RunOptions) fitScopes(nodes []launch.Node) string {
-	if hasUnequalRanks(nodes) && !o.NamesScopes {
+	if hasUnequalRanks(nodes) && !o.NamesScopes && !o.isSeries() {
 		o.Request.Scopes = []string{record.GlobalScope}
 		return "intra and cross, which need the same number of ranks on every node: " + launch.DescribeRanks(nodes)
 	}

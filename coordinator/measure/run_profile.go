@@ -75,6 +75,7 @@ func (l *launcher) followProfile(ctx context.Context, o RunOptions, file *result
 // chooser holds what a choice depends on.
 type chooser struct {
 	*Freedom
+	run       RunOptions // for its node counts
 	fitted    *profile.Profile
 	domains   map[string]string
 	nodes     []launch.Node     // with all their GPUs
@@ -102,7 +103,7 @@ func (l *launcher) chooseTest(
 	if trial == nil {
 		trial = nodes
 	}
-	c := chooser{Freedom: o.Freedom, nodes: nodes, domains: profile.Domains(topologies)}
+	c := chooser{Freedom: o.Freedom, run: o, nodes: nodes, domains: profile.Domains(topologies)}
 	c.fitted = c.Profile.For(profile.FoundInTopologies(topologies))
 	o.Request = new(*o.Request)
 	o.fitScopes(trial)
@@ -164,8 +165,11 @@ func (l *launcher) fitCandidate(ctx context.Context, c *chooser, try candidate) 
 	return chosen, ""
 }
 
-func (c *chooser) limitTests(nodes []launch.Node) []profile.Collective {
-	return c.fitted.CollectivesOfRun(launch.Hosts(nodes), c.domains)
+func (c *chooser) limitTests(nodes []launch.Node) (tests []profile.Collective) {
+	for _, set := range c.run.nodeSets(nodes) {
+		tests = append(tests, c.fitted.CollectivesOfRun(launch.Hosts(set), c.domains)...)
+	}
+	return tests
 }
 
 // obstacle returns why some node cannot use a candidate's path, or "".
@@ -241,7 +245,10 @@ func (c *chooser) plan(try candidate) []record.Result {
 	}
 	req := *try.req
 	req.SkipDuplicateScope = true
-	planned := req.Preview(try.nodes, try.path != nativeInHost)
+	var planned []record.Result
+	for _, w := range c.run.divide(&req, try.nodes) {
+		planned = append(planned, w.req.Preview(w.nodes, try.path != nativeInHost)...)
+	}
 	for i := range planned {
 		planned[i].Link = strings.Join(links, "+")
 		if planned[i].OnNCCL() {
@@ -278,8 +285,10 @@ func (c *chooser) narrow(try candidate, room int64) candidate {
 	}
 	try.req = c.requestFor(try.req, tests, sizes)
 	if room > 0 {
-		if fitting, err := try.req.SizesWithin(try.nodes, room); err == nil && slices.Max(fitting) < slices.Max(sizes) {
-			try.req.Sizes, try.tooLarge = fitting, slices.Max(sizes)
+		for _, w := range c.run.divide(try.req, try.nodes) {
+			if fitting, err := w.req.SizesWithin(w.nodes, room); err == nil && slices.Max(fitting) < slices.Max(try.req.Sizes) {
+				try.req.Sizes, try.tooLarge = fitting, slices.Max(sizes)
+			}
 		}
 	}
 	if !c.isJudged(try) {

@@ -14,10 +14,10 @@ import (
 // fitsEveryGPU is the largest default size of busbw run. Up to it, the nodes are not asked for their memory.
 const fitsEveryGPU = 16 << 20
 
-// fitSizes lowers the largest size of all requests to what the GPUs' total memory holds, as nccl-tests does. The cases depend on
+// fitSizes lowers the largest size of all workloads to what the GPUs' total memory holds, as nccl-tests does. The cases depend on
 // that, so a short launch asks the nodes first. begun are the results of a plan that must be continued.
-func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, begun []record.Result, requests ...*bench.Request) error {
-	first := requests[0]
+func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, begun []record.Result, loads []workload) error {
+	first := loads[0].req
 	keepsSizes := len(begun) > 0 && begun[0].LoweredFrom == 0
 	if !first.MayLowerSizes || first.Memory == record.MemoryHost || keepsSizes || slices.Max(first.Sizes) <= fitsEveryGPU {
 		return nil
@@ -27,17 +27,17 @@ func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, begun []re
 		return err
 	}
 	sizes, asked := first.Sizes, slices.Max(first.Sizes)
-	for _, req := range requests {
+	for _, w := range loads {
 		// newWorkload reports a request that has no cases.
-		if own, err := req.SizesWithin(nodes, room.Buffers); err == nil && slices.Max(own) < slices.Max(sizes) {
+		if own, err := w.req.SizesWithin(w.nodes, room.Buffers); err == nil && slices.Max(own) < slices.Max(sizes) {
 			sizes = own
 		}
 	}
 	if slices.Max(sizes) == asked {
 		return nil
 	}
-	for _, req := range requests {
-		req.Sizes, req.LoweredFrom = sizes, asked
+	for _, w := range loads {
+		w.req.Sizes, w.req.LoweredFrom = sizes, asked
 	}
 	l.printNotes([]string{fmt.Sprintf("lowering -e from %s to %s: the buffers of larger sizes do not fit in %d MiB of GPU memory",
 		textfmt.Size(asked), textfmt.Size(slices.Max(sizes)), room.Total>>20)})

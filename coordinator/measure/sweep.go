@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/compare"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -159,7 +160,8 @@ func (s *sweep) prepare(ctx context.Context) error {
 	for _, f := range s.files {
 		stored = append(stored, f.results...)
 	}
-	if err := s.fitSizes(ctx, nodes, stored, s.opts.Requests...); err != nil {
+	unexpanded := sliceutil.Map(s.opts.Requests, func(req *bench.Request) workload { return workload{req: req, nodes: nodes} })
+	if err := s.fitSizes(ctx, nodes, stored, unexpanded); err != nil {
 		return err
 	}
 	s.fitDtypes(ctx, nodes, s.opts.Requests...)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/collectives"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -21,7 +22,7 @@ import (
 // it is far below its prediction. predict may be nil.
 func (p *Profile) Rates(results []record.Result, predict Predictor) (out []record.Finding) {
 	measurements := p.measurements(results, nil, true)
-	ofGroup := byGroup(measurements)
+	ofGroup, isSeries := byGroup(measurements), conclusion.IsSeries(results)
 	judged, inOneRack := map[testKey]bool{}, false
 	var overNVLink []measurement // to which a limit of the network does not apply
 	for i := range p.Limits {
@@ -46,6 +47,8 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 			inOneRack = inOneRack || l.Domain == InsideDomain && f.Verdict == record.Pass
 			if g.guessed {
 				f.Got += ", taken as " + textfmt.Count(g.nodes, "node")
+			} else if isSeries {
+				f.Got += " (" + textfmt.Count(g.result.Nodes, "node") + ")"
 			}
 			f = p.excuseRack(p.excuseRings(f, l, &g, ofGroup[g.group]), l, &g)
 			f = p.doubtGPUCount(p.excuseScale(f, &g, predict), l, &g)

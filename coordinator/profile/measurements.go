@@ -53,6 +53,9 @@ func (p *Profile) measurements(results []record.Result, domains map[string]strin
 			if byRun {
 				g.group += "\x00" + r.Run + "\x00" + strconv.Itoa(r.Ranks)
 			}
+			if byRun && r.Verb == record.RunVerb { // in scope intra, each count of a series has the first node
+				g.group += "\x00" + strconv.Itoa(r.Nodes)
+			}
 			if g.gbps > 0 {
 				out = append(out, g)
 			}

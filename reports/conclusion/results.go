@@ -31,16 +31,21 @@ func FromResults(results []record.Result) Conclusion {
 }
 
 // Summarize is FromResults without the minimum. The speed line has each operation of the last run at its largest size,
-// all_reduce first, with each algorithm if the run compared several. For imported logs, it has every run.
+// all_reduce first, with each algorithm if the run compared several. For imported logs, it has every run. For a series,
+// it has the smallest and the largest node count.
 func Summarize(results []record.Result) Conclusion {
 	measurements := record.Measurements(results)
 	if len(measurements) > 0 && !slices.ContainsFunc(measurements, func(m record.Measurement) bool { return !m.LinkTest() }) {
 		return fromLinkTests(measurements)
 	}
 	c := Conclusion{Verdict: record.Pass}
+	isSeries, comparedResults, compared := IsSeries(results), results, measurements
+	if isSeries {
+		comparedResults, compared = withoutSmallerCounts(results, measurements)
+	}
 	wrong := record.HasWrongData(results)
 	if !wrong { // tuning can wait
-		c.inversion = worstInversion(measurements)
+		c.inversion = worstInversion(compared)
 		c.Note = c.inversion.String()
 	}
 	c.setValidation(measurements)
@@ -55,26 +60,19 @@ func Summarize(results []record.Result) Conclusion {
 		}
 	}
 	c.AddUnjudged(LoweredSizes(results))
-	all := headlines(measurements)
-	c.Speed, c.Limit = describeImports(measurements)
-	c.Faster = fasterText(measurements)
-	var first headline
-	if len(all) > 0 {
-		first = all[0]
-		if c.Speed == "" {
-			c.Speed, c.Title = speedOf(all), first.fastest.title()
-			c.Limit = first.limitText(len(all) > 1)
-		}
+	first := c.setSpeed(compared)
+	if isSeries {
+		c.setSeriesSpeed(measurements, &comparedResults[len(comparedResults)-1])
 	}
 	var slow bool
-	c.Behind, slow = findStraggler(results, measurements)
+	c.Behind, slow = findStraggler(comparedResults, compared)
 	slowNetwork := first.belowLineRate()
 	switch {
 	case slow:
 	case slowNetwork != nil:
-		c.Behind = strings.Trim(networkCaveat(results, slowNetwork)+"; "+c.Behind, "; ")
+		c.Behind = strings.Trim(networkCaveat(comparedResults, slowNetwork)+"; "+c.Behind, "; ")
 	case c.Behind != "":
-		c.Behind = strings.Trim(c.Behind+"; "+networkCaveat(results, nil), "; ")
+		c.Behind = strings.Trim(c.Behind+"; "+networkCaveat(comparedResults, nil), "; ")
 	}
 
 	// The flags of busbw are of no use for another tool's results.
@@ -94,6 +92,21 @@ func Summarize(results []record.Result) Conclusion {
 		c.Next = NextNetwork
 	}
 	return c
+}
+
+// setSpeed sets the title and the lines about speed, and returns the first headline, which may be empty.
+func (c *Conclusion) setSpeed(measurements []record.Measurement) headline {
+	c.Speed, c.Limit = describeImports(measurements)
+	c.Faster = fasterText(measurements)
+	all := headlines(measurements)
+	if len(all) == 0 {
+		return headline{}
+	}
+	if c.Speed == "" {
+		c.Speed, c.Title = speedOf(all), all[0].fastest.title()
+		c.Limit = all[0].limitText(len(all) > 1)
+	}
+	return all[0]
 }
 
 // NextAfterWrongLog returns the next step after wrong data in another tool's results.
@@ -127,7 +140,8 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) {
 		c.Verdict, c.Data = record.Unknown, "nothing was measured"
 	case len(wrong) > 0:
 		c.Verdict = record.Fail
-		c.Data = fmt.Sprintf("FAILED: wrong data in %d of %s, first in %s", len(wrong), textfmt.Count(n, "result"), nameOf(wrong[0]))
+		c.Data = fmt.Sprintf("FAILED: wrong data in %d of %s, first in %s", len(wrong), textfmt.Count(n, "result"),
+			nameAmong(wrong[0], all))
 	case predicted == n:
 		c.Verdict, c.Data = record.NA, textfmt.Count(n, "result")+" predicted, not measured"
 	case checked == 0:
@@ -140,7 +154,7 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) {
 	if len(incomplete) > 0 {
 		c.Verdict = record.Fail
 		c.Data += fmt.Sprintf("; FAILED to complete %d of %s, first %s", len(incomplete), textfmt.Count(n, "measurement"),
-			nameOf(incomplete[0]))
+			nameAmong(incomplete[0], all))
 	}
 }
 

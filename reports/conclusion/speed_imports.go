@@ -79,9 +79,14 @@ func runSpeeds(runs []*record.Measurement, prefix string) string {
 	format := func(m *record.Measurement) string { return speedText(m) + runSuffix(m, prefix) }
 	if len(runs) > maxRuns {
 		byTime := func(a, b *record.Measurement) int { return cmp.Compare(a.Stats.Median, b.Stats.Median) }
-		return fmt.Sprintf("%s to %s in %d runs", format(slices.MaxFunc(runs, byTime)), format(slices.MinFunc(runs, byTime)), len(runs))
+		return runRange(slices.MaxFunc(runs, byTime), slices.MinFunc(runs, byTime), len(runs), prefix)
 	}
 	return strings.Join(sliceutil.Map(runs, format), ", ")
+}
+
+func runRange(slowest, fastest *record.Measurement, runs int, prefix string) string {
+	return fmt.Sprintf("%s to %s in %d runs",
+		speedText(slowest)+runSuffix(slowest, prefix), speedText(fastest)+runSuffix(fastest, prefix), runs)
 }
 
 // commonPrefix returns the file or directory that all runs come from, or "" if there is none.

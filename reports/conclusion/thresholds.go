@@ -11,11 +11,15 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// CheckMinimum requires every operation to reach minimum GB/s in every scope, with its best size and algorithm. It
-// compares the busbw, or the payload rate of link tests. The outcome goes into the speed line, where source names
+// CheckMinimum requires every operation to reach minimum GB/s in every scope and on every node count, with its best size and algorithm.
+// It compares the busbw, or the payload rate of link tests. The outcome goes into the speed line, where source names
 // the threshold. If no result has a bandwidth, the conclusion is incomplete.
 func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, source string) (missed bool) {
-	type place struct{ op, scope, engine, hosts, unit string }
+	type place struct {
+		op, scope, engine, hosts, unit string
+		count                          string // in a series
+	}
+	isSeries := IsSeries(results)
 	best := map[place]float64{}
 	var order, withoutRate []place
 	measurements := record.Measurements(results)
@@ -25,7 +29,10 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 		if m.LinkTest() && strings.HasSuffix(m.Op, naming.Bandwidth) {
 			rate, ok = m.Algbw()
 		}
-		p := place{m.Op, m.Scope, m.Engine, "", joinWords("GB/s", perText(m))}
+		p := place{op: m.Op, scope: m.Scope, engine: m.Engine, unit: joinWords("GB/s", perText(m))}
+		if isSeries {
+			p.count = onNodes(m.Nodes)
+		}
 		if !ok && m.HasStandardScope() && !slices.Contains(withoutRate, p) {
 			withoutRate = append(withoutRate, p)
 		}
@@ -49,7 +56,7 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 	var skipped []string
 	for _, p := range withoutRate {
 		if _, judged := best[p]; !judged {
-			skipped = textfmt.AppendUnique(skipped, textfmt.Words(p.op, p.scope))
+			skipped = textfmt.AppendUnique(skipped, textfmt.Words(p.op, p.scope, p.count))
 		}
 	}
 	if skipped != nil {
@@ -69,7 +76,7 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 		c.Speed += fmt.Sprintf("; meets %s %s GB/s", source, textfmt.PreciseRate(minimum))
 		return false
 	}
-	where := textfmt.SanitizeCell(worst.scope)
+	where := textfmt.Words(worst.scope, worst.count)
 	if worst.hosts != "" {
 		where = textfmt.SanitizeNode(worst.hosts)
 	}

@@ -57,6 +57,9 @@ func unifyLimits(measurements []Measurement) {
 	lookup := func(m *Measurement) (*limit, float64) {
 		l := m.Limit
 		key, rate := []string{m.Run, l.Name, m.Memory}, l.Rate
+		if m.Verb == RunVerb { // each count of a series measures its own limits
+			key = append(key, fmt.Sprint(m.Nodes))
+		}
 		if rate == 0 { // older releases stored no rate; limits then compare only for the same operation and ranks
 			key, rate = append(key, m.Op, m.Scope, fmt.Sprint(m.Ranks, m.Nodes, m.Groups)), l.GBps
 		}

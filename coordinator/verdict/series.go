@@ -1,0 +1,75 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// maxListed is the number of files or sizes that a suggested command lists.
+const maxListed = 12
+
+// AdvisePlan gives a series that needs no other step the command that extends its table to two and four times its nodes.
+func AdvisePlan(c *conclusion.Conclusion, results []record.Result, files []string) {
+	if !c.OK() || c.Next != "" || !conclusion.IsSeries(results) {
+		return
+	}
+	results = sliceutil.Filter(results, func(r record.Result) bool {
+		_, err := collectives.ParseOp(r.Op)
+		return err == nil && r.Variant() == "" && r.Ranks > 1 && r.Bytes > 0 // what a plan can fit
+	})
+	if !slices.ContainsFunc(results, func(r record.Result) bool { return r.NodesPerGroup() > 1 }) {
+		return
+	}
+	ops := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) string { return r.Op }))
+	counts := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) int { return r.Nodes }))
+	slices.Sort(counts)
+	counts = append(counts, 2*slices.Max(counts), 4*slices.Max(counts))
+	c.Next = fmt.Sprintf("busbw plan --like %s --op %s --nodes %s%s", likeArgument(files), textfmt.ShellQuote(strings.Join(ops, ",")),
+		strings.Join(sliceutil.Map(counts, strconv.Itoa), ","), sizeFlags(results))
+}
+
+// likeArgument returns files as the value of --like, which is a line of CSV.
+func likeArgument(files []string) string {
+	if len(files) > maxListed || slices.Contains(files, "-") {
+		return "DIRECTORY"
+	}
+	return textfmt.ShellQuote(strings.Join(sliceutil.Map(files, func(name string) string {
+		if strings.ContainsAny(name, ",\"\n") {
+			return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+		}
+		return name
+	}), ","))
+}
+
+// sizeFlags returns the flags for the sizes of results, or "" if those are many and irregular.
+func sizeFlags(results []record.Result) string {
+	sizes := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) int64 { return r.RequestedBytes() }))
+	slices.Sort(sizes)
+	words := sliceutil.Map(sizes, func(bytes int64) string {
+		return strings.ReplaceAll(strings.TrimRight(textfmt.Size(bytes), "iB"), " ", "")
+	})
+	switch {
+	case len(sizes) > 2 && isGeometric(sizes):
+		return fmt.Sprintf(" -b %s -e %s -f %d", words[0], words[len(words)-1], sizes[1]/sizes[0])
+	case len(sizes) <= maxListed:
+		return " --sizes " + strings.Join(words, ",")
+	}
+	return ""
+}
+
+func isGeometric(sizes []int64) bool {
+	for i := 1; i < len(sizes); i++ {
+		if sizes[i] != sizes[i-1]*(sizes[1]/sizes[0]) {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,87 @@
+package conclusion
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/record"
+	"busbw/reports/recordtest"
+)
+
+// seriesAt returns one run with an all_reduce of 1 GiB on 1, 2, 4 … nodes of 8 ranks.
+func seriesAt(busbws ...float64) (results []record.Result) {
+	for i, busbw := range busbws {
+		ranks := 8 << i
+		seconds := (1 << 30) * 2 * (1 - 1/float64(ranks)) / busbw / 1e9
+		r := recordtest.Sample(record.GlobalScope, "ring", ranks, 1<<30, slices.Repeat([]float64{seconds}, 6)...)
+		r.Verb, r.Nodes, r.Groups, r.Wrong = record.RunVerb, 1<<i, 1, new(int64(0))
+		results = append(results, r)
+	}
+	results[0].Scope = record.IntraScope
+	return results
+}
+
+func TestAMinimumAppliesToEachCount(t *testing.T) {
+	for slow := range 5 { // the last is none
+		busbws := []float64{300, 150, 90, 50.5, 0}
+		busbws[slow] = 49.5
+		var c Conclusion
+		missed := c.CheckMinimum(seriesAt(busbws[:4]...), 50, "--min")
+		if missed != (slow < 4) || missed && !strings.Contains(c.Speed, onNodes(1<<slow)) {
+			t.Errorf("%v: missed %t: %s", busbws, missed, c.Speed)
+		}
+	}
+}
+
+func TestSpeedOfASeriesNamesItsCounts(t *testing.T) {
+	apart := func(results []record.Result) {
+		for i := range results {
+			results[i].Run = fmt.Sprint("log", i)
+		}
+	}
+	storedAs := map[string]func([]record.Result){
+		"one run": func([]record.Result) {}, "resumed": slices.Reverse[[]record.Result], "separate runs": apart,
+		"logs": func(results []record.Result) {
+			apart(results)
+			for i := range results {
+				results[i].Verb, results[i].Source = "", "imported: nccl-tests"
+			}
+		},
+	}
+	for name, store := range storedAs {
+		for want, results := range map[string][]record.Result{
+			"1 340.0 1 200.0 8":         seriesAt(340, 400, 181, 200),
+			"1 340.0 1 179.0 4 200.0 8": seriesAt(340, 400, 179, 200),
+		} {
+			store(results)
+			if c := Summarize(results); numbersIn(c.Speed) != want {
+				t.Errorf("%s: %s, want the numbers %s", name, c.Speed, want)
+			}
+		}
+	}
+	repeated := append(seriesAt(340, 200), seriesAt(340, 110)[1])
+	apart(repeated)
+	if c := Summarize(repeated); numbersIn(c.Speed) != "1 340.0 1 110.0 200.0 2 2" {
+		t.Errorf("repeats: %s, want both", c.Speed)
+	}
+	shorter := seriesAt(340, 400)
+	shorter[1].Bytes /= 2
+	if c := Summarize(shorter); numbersIn(c.Speed) != "1 340.0 1 200.0 512 2" {
+		t.Errorf("%s, want the size of each count", c.Speed)
+	}
+}
+
+func TestFindingsOfASeriesBelongToTheirCount(t *testing.T) {
+	results := seriesAt(340, 200, 100)
+	results[2].Behind = &record.Straggler{Slow: true, Text: "gpu3"}
+	slices.Reverse(results) // --resume has repeated the small counts
+	if c := Summarize(results); !c.Slow || !strings.Contains(c.Title, "100.0") {
+		t.Errorf("straggler %q and title %q, want those of four nodes", c.Behind, c.Title)
+	}
+	asWrong(&results[1])
+	if c := Summarize(results); c.OK() || !strings.Contains(c.Data, onNodes(2)) {
+		t.Errorf("validation: %s", c.Data)
+	}
+}
