@@ -106,6 +106,7 @@ func TestExamplesOfTheReadme(t *testing.T) {
 		`(?s)modelled.*not measured.* 16 +64 +512`,
 		`(?s)simulated.*meets all limits`,
 		`1 of 5 nodes failed \(simulated-4\)`,
+		`(?s)simulated.*nodes +1 +2 +4\n`,
 		`(?s)\(simulated\).*NVLSTree.*use the tuner file`,
 		`(?s)gpu005 mlx5_2.*swap the cable.*1 of 6 nodes failed.*simulated`,
 	}

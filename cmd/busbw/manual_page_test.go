@@ -126,7 +126,7 @@ func (p *page) sample(t *testing.T, b block) (now []string) {
 // checkSamples compares the sessions that only read example files with what they print now.
 func (p *page) checkSamples(t *testing.T) {
 	t.Helper()
-	readsExample := regexp.MustCompile(`(--from|^busbw plan) docs/examples/`)
+	readsExample := regexp.MustCompile(`(--from|^busbw plan|^busbw report) docs/examples/`)
 	measures := func(c typed) bool { return !readsExample.MatchString(c.text) }
 	for _, b := range p.blocks {
 		if !b.session || slices.ContainsFunc(b.commands, measures) {

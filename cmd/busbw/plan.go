@@ -285,13 +285,14 @@ func readMeasurements(errs io.Writer, names []string) (all []record.Result, err 
 			load = func(dir string) (imports.Loaded, error) { return inputs.Load([]string{dir}) }
 		}
 		file, err := load(name)
-		warn(errs, file.Warnings)
 		if err != nil {
+			warn(errs, file.Warnings)
 			return nil, err
 		}
 		if len(file.Results) == 0 {
 			return nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
 		}
+		warn(errs, file.Warnings)
 		if failure := file.Ends.Failure(file.Results); failure != "" {
 			warn(errs, []string{name + ": a job failed (see busbw report): " + textfmt.SanitizeText(failure)})
 		}

@@ -87,7 +87,7 @@ func TestMeasuredCountsAreTheDefault(t *testing.T) {
 			t.Fatal(name, err)
 		}
 		got := sliceutil.Map(r.Designs[0].Series[0].Predictions, func(p Prediction) int { return p.Nodes })
-		if !slices.Equal(got, c.want) || strings.Count(sheet.String(), ",measured,") != c.measured {
+		if !slices.Equal(got, c.want) || strings.Count(sheet.String(), ",measured") != c.measured {
 			t.Errorf("%s: %v, want %v and %d measured rows in\n%s", name, got, c.want, c.measured, &sheet)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -85,5 +86,40 @@ func TestExpectedFieldsHaveNames(t *testing.T) {
 		if _, err := Read(strings.NewReader(text)); !errors.Is(err, ErrDescription) || strings.Contains(err.Error(), ", ,") {
 			t.Errorf("%q: %v", text, err)
 		}
+	}
+}
+
+func TestSheetKeepsMeasurementsApart(t *testing.T) {
+	const size = 1 << 30
+	measure := func(run string, nodes int, seconds float64, channels string, wrong int64) record.Result {
+		r := ncclResult(collectives.AllReduce, nodes, 8, size, seconds)
+		r.Run, r.Config, r.Wrong = run, map[string]string{"NCCL_MAX_CTAS": channels}, &wrong
+		return r
+	}
+	q := Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
+		Nodes: []int{2, 4}, Sizes: []int64{size}, Like: []record.Result{
+			measure("a", 2, 0.010, "8", 0), measure("b", 2, 0.090, "8", 0), measure("c", 2, 0.020, "8", 0),
+			measure("d", 4, 0.012, "8", 5), measure("e", 4, 0.015, "16", 0),
+		}}
+	r, err := q.Run(t.Context())
+	var b bytes.Buffer
+	if err != nil || r.writeSheet(&b) != nil {
+		t.Fatal(err)
+	}
+	rows, err := csv.NewReader(&b).ReadAll()
+	if err != nil || len(rows) != 4 {
+		t.Fatalf("%q, %v", rows, err)
+	}
+	for i, want := range []struct {
+		setting, ms string
+		basis       render.SheetBasis
+	}{{"CTAS=8", "20.00", render.BasisDisagreeing}, {"CTAS=8", "", render.BasisWrong}, {"CTAS=16", "15.00", render.BasisMeasured}} {
+		cell := func(heading string) string { return rows[1+i][slices.Index(rows[0], heading)] }
+		if !strings.HasSuffix(cell("cluster"), want.setting) || cell("time_ms") != want.ms || cell("basis") != string(want.basis) {
+			t.Errorf("%q, want %s, %q ms and %s", rows[1+i], want.setting, want.ms, want.basis)
+		}
+	}
+	if !strings.Contains(strings.Join(r.Warnings, "\n"), "NCCL_MAX_CTAS=16") {
+		t.Errorf("no warning names the mixed settings: %q", r.Warnings)
 	}
 }

@@ -217,7 +217,8 @@ func cellProblems(t *scaling.Table) []string {
 	for _, c := range append(invalid, sliceutil.Filter(t.Cells, (*scaling.Cell).Valid)...) {
 		m := c.Measurement
 		if m.IsImported() {
-			m.Notes = nil // they say how the log was read, as its warnings do
+			m.Notes = nil                               // they say how the log was read, as its warnings do
+			m.Faults = m.Faults[:min(len(m.Faults), 1)] // each log words its error differently
 		}
 		for _, text := range rowNotes(&m) {
 			if cells[text] == nil {

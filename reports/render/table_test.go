@@ -377,7 +377,7 @@ func TestPlannerSaysWhatCrossIsPer(t *testing.T) {
 	}
 }
 
-// The planner table has the best result for each size and number of nodes.
+// The planner table has a row for each algorithm, size and number of nodes.
 func TestPlanner(t *testing.T) {
 	var all []record.Result
 	for _, nodes := range []int{2, 16, 4} {
@@ -390,14 +390,14 @@ func TestPlanner(t *testing.T) {
 	}
 	text := string(render(t, "planner", all))
 	at := 0
-	for _, want := range []string{"2     4 global tree", "4     8 global tree", "16    32 global tree"} {
+	for _, want := range []string{"16    32 global ring", "2     4 global tree", "4     8 global tree", "16    32 global tree"} {
 		i := strings.Index(text[at:], want)
 		if i < 0 {
 			t.Fatalf("want %q in order in\n%s", want, text)
 		}
 		at += i
 	}
-	if strings.Contains(text, " ring ") || !strings.Contains(text, "LIMIT GB/s") || !strings.Contains(text, "NIC line rate") {
+	if !strings.Contains(text, "LIMIT GB/s") || !strings.Contains(text, "NIC line rate") {
 		t.Errorf("\n%s", text)
 	}
 }

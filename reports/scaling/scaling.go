@@ -108,7 +108,7 @@ func Tables(results []record.Result) (tables []*Table) {
 		for _, same := range sliceutil.GroupBy(ofOp, func(r *record.Result) string { return traitsOf(r, machines).key() }) {
 			tests = append(tests, byPlacement(traitsOf(same[0], machines), same)...)
 		}
-		tests = joinSingleNodes(tests)
+		tests = joinSingleNodes(joinFailures(tests))
 		differing := differingTraits(tests)
 		for _, t := range tests {
 			tables = append(tables, t.table(differing))
@@ -156,12 +156,29 @@ func byPlacement(common traits, results []*record.Result) (tests []*test) {
 	return tests
 }
 
+// joinFailures moves the tests that failed before their first result into the only test that they can have been.
+func joinFailures(tests []*test) []*test {
+	hasRun := func(t *test) bool {
+		return !sliceutil.All(t.results, func(r *record.Result) bool { return r.Error != "" })
+	}
+	for _, alike := range sliceutil.GroupBy(tests, func(t *test) string { return t.traits.without(trait.isKnownLate).key() }) {
+		ran := sliceutil.Filter(alike, hasRun)
+		for _, t := range alike {
+			if len(ran) == 1 && t != ran[0] && ran[0].traits.includes(t.traits) {
+				ran[0].results = append(ran[0].results, t.results...)
+				t.results = nil
+			}
+		}
+	}
+	return sliceutil.Filter(tests, func(t *test) bool { return t.results != nil })
+}
+
 func onOneNode(r *record.Result) bool { return r.Nodes == 1 }
 
 // joinSingleNodes moves each test on one node into the series that lacks it and only adds traits of the network, the fewer the better.
 // One node has no network, and NCCL logs a variable only when it reads it.
 func joinSingleNodes(tests []*test) []*test {
-	for _, alike := range sliceutil.GroupBy(tests, func(t *test) string { return t.traits.withoutNetwork().key() }) {
+	for _, alike := range sliceutil.GroupBy(tests, func(t *test) string { return t.traits.without(trait.isOfNetwork).key() }) {
 		open := sliceutil.Filter(alike, func(t *test) bool { return !slices.ContainsFunc(t.results, onOneNode) })
 		slices.SortStableFunc(open, func(a, b *test) int { return len(a.traits) - len(b.traits) })
 		for _, single := range sliceutil.Filter(alike, func(t *test) bool { return sliceutil.All(t.results, onOneNode) }) {

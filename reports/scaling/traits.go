@@ -58,6 +58,10 @@ func traitsOf(r *record.Result, machines map[launchSite]traits) traits {
 		site.nodes = anyNodes
 	}
 	maps.Copy(all, machines[site])
+	if r.Scope == record.IntraScope {
+		delete(all, trait{kind: network})
+	}
+	all.set(gpuModel, "", r.GPUModelName())
 	all.set(datatype, "", textfmt.Words(r.Dtype, r.Redop))
 	all.set(engine, "", r.Engine)
 	all.set(grouping, "", groupingText(r))
@@ -183,9 +187,12 @@ func (t trait) isOfNetwork() bool {
 	return t.kind == network || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(t.name, prefix) })
 }
 
-func (all traits) withoutNetwork() traits {
+// isKnownLate reports whether a log shows the trait only once its test runs.
+func (t trait) isKnownLate() bool { return t.kind == datatype || t.kind == root || t.kind == network }
+
+func (all traits) without(drop func(trait) bool) traits {
 	rest := maps.Clone(all)
-	maps.DeleteFunc(rest, func(t trait, _ string) bool { return t.isOfNetwork() })
+	maps.DeleteFunc(rest, func(t trait, _ string) bool { return drop(t) })
 	return rest
 }
 

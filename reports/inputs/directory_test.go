@@ -1,0 +1,39 @@
+package inputs
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/sliceutil"
+)
+
+func TestExpandKeepsLogsAndFaults(t *testing.T) {
+	example, err := os.ReadFile("../../docs/examples/series/nodes-2.log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := string(example)
+	rows := log[strings.Index(log, "#       size"):]
+	corrupt := func(text string) string { return strings.Replace(text, "      0\n", "      9\n", 1) }
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"n2.log": log, "n2.txt": rows, "n10.log": corrupt(log), "n10.txt": corrupt(rows), "other.txt": corrupt(rows),
+		"crash.err": "srun: error: gpu1: task 3: Segmentation fault (core dumped)\n",
+		"job.sh":    "#!/bin/sh\nsrun all_reduce_perf\n", "plot.png": "\x89PNG\r\n\x1a\n\x00\x00", "empty.err": "",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	files, leftOut, err := Expand([]string{dir})
+	want := []string{"crash.err", "n2.log", "n10.log", "other.txt"}
+	if got := sliceutil.Map(files, filepath.Base); err != nil || !slices.Equal(got, want) {
+		t.Errorf("%q, %v; want %q", got, err, want)
+	}
+	if len(leftOut) != 1 || !strings.Contains(leftOut[0], "2 files without nodes") || !strings.Contains(leftOut[0], "3 files without results") {
+		t.Errorf("left out: %q", leftOut)
+	}
+}
