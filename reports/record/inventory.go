@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"busbw/reports/textfmt"
 )
@@ -63,8 +62,8 @@ func (n NodeInventories) Inventory(results []Result) (out Inventory) {
 				}
 			}
 		}
-		if versions := results[i].Effective[NCCLVersion]; versions != "" && nccl == nil {
-			for v := range strings.SplitSeq(versions, "/") { // joined if the nodes differ
+		if nccl == nil {
+			for _, v := range NCCLVersions(&results[i]) {
 				nccl = append(nccl, InventoryValue{Value: v})
 			}
 		}
@@ -79,6 +78,27 @@ func (n NodeInventories) Inventory(results []Result) (out Inventory) {
 		}
 	}
 	return out
+}
+
+// NCCLVersions returns the distinct versions on a result's nodes, such as "2.23.4" and "2.27.7 (/opt/libnccl.so.2)".
+// They are stored with slashes between them.
+func NCCLVersions(r *Result) (versions []string) {
+	text := r.Effective[NCCLVersion]
+	start, depth := 0, 0
+	for i, c := range text {
+		switch {
+		case c == '(':
+			depth++
+		case c == ')':
+			depth--
+		case c == '/' && depth <= 0:
+			versions, start = append(versions, text[start:i]), i+1
+		}
+	}
+	if start < len(text) {
+		versions = append(versions, text[start:])
+	}
+	return versions
 }
 
 // values returns the distinct values of an item, the most common first.
