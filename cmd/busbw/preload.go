@@ -18,6 +18,6 @@ func noteIgnoredPreloads(source workerSource, errs io.Writer) {
 		note(library, "running workers use their own; set it where they start, or use --ssh")
 	}
 	for _, other := range others {
-		note(other, "only the first libnccl.so counts; name a plugin in NCCL_NET_PLUGIN")
+		note(other, "only the first file named libnccl.so* is measured; name a plugin in NCCL_NET_PLUGIN")
 	}
 }

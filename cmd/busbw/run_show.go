@@ -176,7 +176,7 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 	switch {
 	case general == conclusion.NextWithoutP2P || errors.Is(end, measure.ErrHungInP2P):
 		return withSetting(conclusion.WithoutP2P, again)
-	case general == conclusion.NextResume && nothingWorked:
+	case general == conclusion.NextResume && nothingWorked, errors.Is(end, measure.ErrOtherNCCL):
 		return conclusion.NextCorrect
 	case general == conclusion.NextResume:
 		return resume

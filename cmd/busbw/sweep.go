@@ -164,6 +164,7 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 	if err := restoreFlags(kept, fl); err != nil {
 		return usageError{fmt.Errorf("%s: %w", f.resume, err)}
 	}
+	kept.RestoreSecrets(settings.NCCLEnviron())
 	f.Manifest, f.Dir, f.Resume = *kept, f.resume, true
 	f.Manifest.Engine = cmp.Or(kept.Engine, record.NativeEngine)
 	return nil

@@ -149,6 +149,8 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		case end == nil && c.Next != "":
 		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do
 			c.Next = "sweep again without --launches: busbw then runs as many as a verdict needs"
+		case errors.Is(end, measure.ErrOtherNCCL):
+			c.Next = conclusion.NextCorrect
 		default:
 			c.Next = measure.ResumeSweepCommand(s.Dir)
 		}

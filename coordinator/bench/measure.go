@@ -256,7 +256,7 @@ func (b *Bench) NewResult(c Case) record.Result {
 	}
 	res.RunnerUp, res.Blocks, res.PairPorts = c.runnerUp, c.blocks, c.pairPorts
 	if c.nccl {
-		res.Engine, res.Algorithm, res.Config = c.engine(), c.engine(), b.req.NCCL
+		res.Engine, res.Algorithm, res.Config = c.engine(), c.engine(), record.Redact(b.req.NCCL)
 		res.Layout = cmp.Or(b.req.Layout, record.Processes)
 	} else {
 		res.Schedules = b.req.scheduleVersion()

@@ -56,6 +56,7 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 		} else if values != nil && values[ncclenv.BuffSizeName] == "" {
 			values[ncclenv.BuffSizeName] = stored[ncclenv.BuffSizeName]
 		}
+		stored, values = record.Redact(stored), record.Redact(values) // of a secret, only its presence is known
 		for _, name := range names {
 			if a, b := stored[name], values[name]; a != b {
 				return fmt.Errorf("it was measured with %s=%q, and now it is %q", name, a, b)

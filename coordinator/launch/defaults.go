@@ -48,13 +48,10 @@ func (p *Spec) applyOwn(name string, own map[string]string) {
 	if value == "" || set || p.NCCL == nil && (p.sets(name) || !strings.HasPrefix(name, "NCCL_")) {
 		return
 	}
-	s := settings.FileSetting{Name: name, Value: value, File: record.WorkerEnvironment}
+	s := settings.FileSetting{Name: name, Value: record.RedactValue(name, value), File: record.WorkerEnvironment}
 	s.Unused = p.sets(name) || !p.applyToNative(name, own)
 	if p.NCCL != nil {
 		p.NCCL[name] = value
-	}
-	if record.IsSecret(name) {
-		s.Value = record.Redacted
 	}
 	p.Files = append(p.Files, s)
 }

@@ -108,6 +108,8 @@ type workload struct {
 	minGBps float64
 	skipped string             // the scopes that the user asked for in vain, and why
 	omitted []ncclenv.Variable // left out of new records, because the resumed ones lack them
+
+	storedNCCL string // the version with which the resumed results were measured, or ""
 }
 
 func newWorkload(req *bench.Request, nodes []launch.Node) (workload, error) {
@@ -162,7 +164,7 @@ func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *result
 		if o.Repeat > 0 {
 			continue
 		}
-		w.req.Planned = planned
+		w.req.Planned, w.storedNCCL = planned, storedNCCL(o.storedOn(file.stored, len(w.nodes)), w.req)
 		if err := w.req.CheckSameCases(o.storedOn(begun, len(w.nodes)), w.nodes, w.cases); err != nil {
 			return nil, resumeError(file.Path, err)
 		}
@@ -278,6 +280,9 @@ func (l *launcher) measureLaunch(
 					res.Error, res.Seconds = err.Error(), nil
 				} else if err != nil {
 					return caseError(c, err)
+				}
+				if err := w.checkSameNCCL(&res); err != nil {
+					return err
 				}
 				res = w.withTask(omitDefaults(res, w.omitted))
 				got = append(got, res)

@@ -74,6 +74,9 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 				"busbw: note: the sweep began with --budget %s; without --budget, the remaining %s will run with no time limit\n",
 				s.Manifest.Budget, textfmt.Count(len(s.missingLaunches()), "launch"))
 		}
+		if err := s.Manifest.checkSecrets(); err != nil {
+			return nil, UsageError{fmt.Errorf("cannot resume %s: %w", s.Dir, err)}
+		}
 	} else if _, err := os.Stat(filepath.Join(s.Dir, ManifestName)); err == nil {
 		return nil, UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
 			s.Dir, textfmt.ShellQuote(s.Dir))}
@@ -171,7 +174,7 @@ func (s *sweep) prepare(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Manifest.Variants[i].Name, err)
 		}
-		w.omitted = missingSettings(stored)
+		w.omitted, w.storedNCCL = missingSettings(stored), storedNCCL(stored, req)
 		s.workloads = append(s.workloads, w)
 	}
 	if err := s.planLaunches(); err != nil {
@@ -349,9 +352,11 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case errors.Is(err, ErrOtherNCCL):
+			return err
 		case lost:
 			return fmt.Errorf("launch %d: %w; no setting caused this; when all workers are back and free, "+
-				"continue with busbw sweep --resume %s", x.launch, err, textfmt.ShellQuote(s.Dir))
+				"continue with %s", x.launch, err, ResumeSweepCommand(s.Dir))
 		case x.variant == 0 && !mayBeCured || len(kept)+len(got) > len(w.cases):
 			return fmt.Errorf("%s, launch %d: %w", name, x.launch, err)
 		}

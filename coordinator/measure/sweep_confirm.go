@@ -176,8 +176,7 @@ func (s *sweep) noteMissingPlugin(ctx context.Context) {
 func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped bool, err error) {
 	why, silent := s.missingPlugin(ctx)
 	if silent != "" {
-		return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with busbw sweep --resume %s",
-			silent, textfmt.ShellQuote(s.Dir)))
+		return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with %s", silent, ResumeSweepCommand(s.Dir)))
 	}
 	if why != "" {
 		return true, atomicfile.Replace(path, atomicfile.Text(why))

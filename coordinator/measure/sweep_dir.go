@@ -69,7 +69,9 @@ func ReadManifest(dir string) (*Manifest, error) {
 }
 
 func (m *Manifest) write(dir string) error {
-	text, err := json.MarshalIndent(m, "", "  ")
+	stored := *m
+	stored.Variants = replaceInherited(m.Variants, record.RedactValue)
+	text, err := json.MarshalIndent(stored, "", "  ")
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 func Assignments() (prefix string) {
 	set := NCCLEnviron()
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if setting := name + "=" + set[name]; isShellName(name) && record.RedactSetting(setting) == setting {
+		if isShellName(name) && !record.HoldsSecret(name, set[name]) {
 			prefix += assignment(name, set[name])
 		}
 	}

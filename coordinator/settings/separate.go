@@ -14,8 +14,9 @@ import (
 // other variables becomes two, because a tuner file can express only the former; split reports whether any did.
 func Separate(engine string, all []Variant, winners []int) (matrix string, split bool) {
 	base := maps.Clone(all[0].Settings)
-	maps.DeleteFunc(base, func(name, _ string) bool {
-		return isSplitVariable(name) || engine != record.NCCLEngine && !slices.Contains(all[0].Given, name)
+	maps.DeleteFunc(base, func(name, value string) bool {
+		staysInEnvironment := isSplitVariable(name) || record.HoldsSecret(name, value)
+		return staysInEnvironment || engine != record.NCCLEngine && !slices.Contains(all[0].Given, name)
 	})
 	matrix = fmt.Sprintf("engine: %s\nbase: %s\nvariants:\n", engine, flowMapping(base))
 	for _, i := range winners {

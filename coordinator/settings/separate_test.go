@@ -66,3 +66,14 @@ func TestSeparateKeepsTheBaselineAndAllValues(t *testing.T) {
 		}
 	}
 }
+
+func TestSeparateWritesNoSecretOfTheBaseline(t *testing.T) {
+	m := &Matrix{Engine: record.NCCLEngine, Axes: []Axis{{algorithmName, []string{"Tree"}}}}
+	all, _, err := m.Variants([]string{"NCCL_TOKEN=hunter", "NCCL_URL=https://u:hunter@host/", "NCCL_IB_TC=106"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, _ := Separate(m.Engine, all, []int{1}); strings.Contains(text, "hunter") || !strings.Contains(text, "106") {
+		t.Error(text)
+	}
+}

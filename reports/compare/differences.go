@@ -95,10 +95,7 @@ func dimension(r *record.Result, what string) string {
 		return scheduleOf(r)
 	}
 	if v, ok := r.Config[what]; ok {
-		if record.IsSecret(what) {
-			return record.Redacted
-		}
-		return v
+		return record.RedactValue(what, v)
 	}
 	if what == loggedNCCLVersion {
 		return cmp.Or(r.Effective[record.NCCLVersion], unset) // where busbw's own results have it

@@ -23,17 +23,32 @@ func RedactSetting(setting string) string {
 	return redactURLs(setting)
 }
 
-// Redact returns config with the values of secret settings replaced. It does not modify config.
+// RedactValue is like RedactSetting, but returns only the value.
+func RedactValue(name, value string) string {
+	if IsSecret(name) {
+		return Redacted
+	}
+	return redactURLs(value)
+}
+
+// IsRedacted reports whether a value, or a part of it, has been replaced.
+func IsRedacted(value string) bool { return strings.Contains(value, Redacted) }
+
+// HoldsSecret reports whether a setting has a secret, or had one before it was redacted.
+func HoldsSecret(name, value string) bool { return IsRedacted(RedactValue(name, value)) }
+
+// Redact returns config with RedactValue applied. It does not modify config.
 func Redact(config map[string]string) map[string]string {
 	var out map[string]string
-	for name := range config {
-		if !IsSecret(name) {
+	for name, value := range config {
+		redacted := RedactValue(name, value)
+		if redacted == value {
 			continue
 		}
 		if out == nil {
 			out = maps.Clone(config)
 		}
-		out[name] = Redacted
+		out[name] = redacted
 	}
 	if out == nil {
 		return config

@@ -1,0 +1,48 @@
+package measure
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/coordinator/bench"
+	"busbw/coordinator/settings"
+	"busbw/reports/record"
+)
+
+// ErrOtherNCCL means that a resumed run or sweep would mix two versions. The workers' environment chooses the library, so only a
+// launch shows that.
+var ErrOtherNCCL = errors.New("cannot resume with another NCCL")
+
+// storedNCCL returns the version of the stored results that asked for the same library as req, or "".
+func storedNCCL(stored []record.Result, req *bench.Request) string {
+	for i := range stored {
+		isSame := func(name string) bool { return stored[i].Config[name] == req.NCCL[name] }
+		if version := ncclVersionOf(&stored[i]); version != "" && isSame(settings.LibraryName) && isSame(settings.LibraryPathName) {
+			return version
+		}
+	}
+	return ""
+}
+
+// ncclVersionOf returns the versions on a result's nodes without their paths, or "".
+func ncclVersionOf(r *record.Result) string {
+	versions := record.NCCLVersions(r)
+	for i, v := range versions {
+		versions[i], _, _ = strings.Cut(v, " ")
+	}
+	slices.Sort(versions)
+	return strings.Join(slices.Compact(versions), " and ")
+}
+
+// checkSameNCCL returns ErrOtherNCCL unless a new result may join the stored ones.
+func (w workload) checkSameNCCL(r *record.Result) error {
+	now := ncclVersionOf(r)
+	if w.storedNCCL == "" || now == "" || now == w.storedNCCL {
+		return nil
+	}
+	return UsageError{fmt.Errorf("%w: the stored results are of %.80q, and the nodes now load %q; "+
+		"choose the first with %s or %s, or start again without --resume",
+		ErrOtherNCCL, w.storedNCCL, now, settings.PreloadName, settings.LibraryPathName)}
+}
