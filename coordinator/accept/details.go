@@ -224,4 +224,5 @@ func (r *Report) AdaptCommands(adapt func(command string) string) {
 	for i := range r.Failures {
 		r.Failures[i].Command = adapt(r.Failures[i].Command)
 	}
+	r.noteKeptVariables()
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,9 +56,13 @@ func (in *Input) ncclVariables() (variables []string) {
 	config := in.Results[i].Config
 	for _, name := range slices.Sorted(maps.Keys(config)) {
 		isPlain := textfmt.ShellQuote(name) == name && !strings.ContainsAny(name, "=/-")
-		if isPlain && !record.IsSecret(name) && config[name] != record.DiffersByNode {
+		if isPlain && !record.HoldsSecret(name, config[name]) && config[name] != record.DiffersByNode {
 			variables = append(variables, name+"="+textfmt.ShellQuote(config[name]))
 		}
+	}
+	// nccl-tests would load the system's library.
+	if paths := filepath.SplitList(in.Results[i].Effective[record.NCCLLibrary]); len(paths) == 1 {
+		variables = append(variables, "LD_PRELOAD="+textfmt.ShellQuote(paths[0]))
 	}
 	return variables
 }
