@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -88,7 +87,7 @@ func (in *Input) untested(node string, f fit) Untested {
 	if u, ok := in.Untested[node]; ok {
 		return u
 	}
-	if in.isSuspected(node) {
+	if in.Pairs.HoldsBack(node) {
 		return Untested{Test: pairsStage, Why: "it may be slow, but the evidence is weak", Remedy: "test it again with a profile or --min"}
 	}
 	switch f {
@@ -109,14 +108,6 @@ func (in *Input) untestedGPU(n *NodeReport) Untested {
 		}
 	}
 	return Untested{}
-}
-
-// isSuspected reports whether the pair tests name a node or its port without being sure enough to fail it.
-func (in *Input) isSuspected(node string) bool {
-	return in.Pairs != nil && slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool {
-		isOfNode := (c.Kind == pairs.Node || c.Kind == pairs.Port) && slices.Contains(c.Nodes, node)
-		return c.Verdict == record.Warn && !c.IsPast() && isOfNode
-	})
 }
 
 // overallVerdict returns the verdict of the set: the worst of its nodes and shared parts. It is at best unknown if a

@@ -97,7 +97,7 @@ func (in *Input) commandWith(verb string, flags ...string) string {
 // longRounds returns the --long-rounds of a re-test. The usual rounds are over too soon to show that an unsteady port is repaired.
 func (in *Input) longRounds() int {
 	if in.Pairs != nil && in.Pairs.HasUnsteady() {
-		return max(pairs.MaxLongRounds, in.LongRounds)
+		return max(pairs.RetestLongRounds, in.LongRounds)
 	}
 	return in.LongRounds
 }

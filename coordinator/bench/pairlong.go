@@ -7,7 +7,14 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
+
+// LongTime returns the duration of a test in a long round, given the usual one.
+func LongTime(usual time.Duration) time.Duration {
+	const longTimeFactor = 20 // our choice
+	return max(usual, min(longTimeFactor*usual, time.Second))
+}
 
 // longRoundsFor returns the number of long rounds that the user or the report asks for.
 func (p *PairRounds) longRoundsFor(r *pairs.Report) int {
@@ -17,46 +24,53 @@ func (p *PairRounds) longRoundsFor(r *pairs.Report) int {
 	return max(p.LongRounds, r.LongRounds())
 }
 
-// measureLongRounds adds long rounds until the judge needs no more, and returns its last table and report.
+// measureLongRounds adds long rounds and trials until the judge needs no more, and returns its last table and report.
 func (p *PairRounds) measureLongRounds(ctx context.Context, all []record.Result) (*pairs.Table, *pairs.Report, []record.Result, error) {
-	rounds := pairs.RoundsToRepeat(len(p.Bench.Nodes), p.Rounds)
-	for done := 0; ; {
+	search := pairs.Search{UsualRounds: p.Rounds, LongRounds: p.LongRounds}
+	for isStuck := false; ; {
 		t, r, err := p.judge(all)
-		if err != nil {
+		if err != nil || p.NoLongRounds || isStuck {
 			return t, r, all, err
 		}
-		wanted := p.longRoundsFor(r)
-		if time.Now().After(p.Deadline) && (done < wanted || len(r.Next) > 0) {
+		steps := search.Next(t, r)
+		if time.Now().After(p.Deadline) && (len(steps) > 0 || len(r.Next) > 0) {
 			r.Notes = append(r.Notes, suspectsLeft)
 			return t, r, all, nil
 		}
-		if done >= wanted {
+		if len(steps) == 0 {
 			return t, r, all, nil
 		}
-		for ; done < wanted && !time.Now().After(p.Deadline); done++ {
-			if all, err = p.measureLongRound(ctx, rounds[done%len(rounds)], wanted-done, all); err != nil {
+		before := len(all)
+		for i, step := range steps {
+			left := sliceutil.Sum(sliceutil.Map(steps[i:], func(s pairs.LongStep) int { return s.Rounds }))
+			if all, err = p.measureLongStep(ctx, step, left, all); err != nil {
 				return t, r, all, err
 			}
 		}
+		isStuck = !slices.ContainsFunc(sliceutil.Pointers(all[before:]), isJudged) // the judge would ask for them forever
 	}
 }
 
-// measureLongRound adds the results of one long round to all. left counts it and those that follow.
-func (p *PairRounds) measureLongRound(ctx context.Context, round [][2]int, left int, all []record.Result) ([]record.Result, error) {
-	var cases []Case
+// measureLongStep adds the results of a step to all, until the deadline. left counts its rounds and those that follow.
+func (p *PairRounds) measureLongStep(ctx context.Context, step pairs.LongStep, left int, all []record.Result) ([]record.Result, error) {
+	var round []Case
 	for _, d := range []Direction{Forward, Reverse, Both} {
-		more, err := p.cases(p.tester().onEveryRail(round), d, p.Bytes)
+		more, err := p.cases(append(p.tester().onEveryRail(step.Nodes), step.Trial...), d, p.Bytes)
 		if err != nil {
 			return all, err
 		}
-		cases = append(cases, more...)
+		round = append(round, more...)
 	}
+	cases, expected := slices.Repeat(round, step.Rounds), len(all)+left*len(round)
 	sortByPort(cases)
-	expected := len(all) + left*len(cases)
+	measure := func(ctx context.Context, c Case) ([]record.Result, error) { return p.measureLongCase(ctx, c, step) }
 	all = slices.Clip(all)
 	for _, c := range cases {
 		began := time.Now()
-		results, err := p.record(ctx, p.measureLongCase, c, expected)
+		if began.After(p.Deadline) {
+			break
+		}
+		results, err := p.record(ctx, measure, c, expected)
 		if err != nil {
 			return all, err
 		}
@@ -68,15 +82,18 @@ func (p *PairRounds) measureLongRound(ctx context.Context, round [][2]int, left 
 	return all, nil
 }
 
-func (p *PairRounds) measureLongCase(ctx context.Context, c Case) ([]record.Result, error) {
+func (p *PairRounds) measureLongCase(ctx context.Context, c Case, step pairs.LongStep) ([]record.Result, error) {
 	tester := p.tester()
 	usual, long := tester.req, *tester.req
-	long.Time = pairs.LongTime(usual.Time)
+	long.Time = LongTime(usual.Time)
 	tester.req = &long
 	defer func() { tester.req = usual }()
 	results, err := p.measureCase(ctx, c)
 	for i := range results {
-		results[i].LongRound = true
+		results[i].LongRound, results[i].Series = true, step.Series
+		if step.Trial != nil {
+			results[i].Suspect = &step.Trial[0]
+		}
 	}
 	return results, err
 }

@@ -88,7 +88,7 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 	if n := len(members) - len(good); n > 0 {
 		fmt.Fprintf(a.Errs, "collectives: excluding %s that failed\n", textfmt.Count(n, "node"))
 	}
-	good = a.withoutUnsteady(good)
+	good = a.withoutSuspects(good)
 	if ranks := a.ranksOfUnequalNodes(good); ranks > 0 {
 		fmt.Fprintf(a.Errs, "collectives: using %s of each node, because their numbers differ\n", textfmt.Count(ranks, "GPU"))
 		a.Ranks = ranks

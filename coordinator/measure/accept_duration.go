@@ -46,7 +46,7 @@ func (a *acceptRun) estimate() time.Duration {
 	const memories = 2
 	total := checksCost + recheckCost + o.Watch + launchCost + times(memories*a.ranksOf(a.members[0]), deviceCost+o.Time)
 	total += times(min(rounds, 1), launchCost) + times(rounds, pairRoundCost+pairDirections*o.Time)
-	total += times(min(rounds, 1)*o.LongRounds, pairRoundCost+pairDirections*pairs.LongTime(o.Time))
+	total += times(min(rounds, 1)*o.LongRounds, pairRoundCost+pairDirections*bench.LongTime(o.Time))
 	path := times(min(nodes, 2), launchCost) + times(1+blocks, collectiveCost) // within the nodes, and between them
 	if o.Engine != record.NCCLEngine {
 		total += path

@@ -68,7 +68,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 		a.printNotes(slices.Concat(p.report.Levels[0].Notes(), p.report.SlowTests))
 	}
 	a.credit(pairsName, left)
-	a.steadiness = steadiness{path: path, isOpen: p.report != nil && len(p.table.Long) == 0}
+	a.steadiness = steadiness{path: path, isOpen: p.report != nil && a.opts.LongRounds < laterLongRounds}
 	if n := len(p.pairResults); n > 0 {
 		last := &p.pairResults[n-1]
 		a.whyOverTCP, _ = conclusion.TCPFallback(last)

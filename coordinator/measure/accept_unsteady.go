@@ -13,11 +13,14 @@ import (
 	"busbw/reports/textfmt"
 )
 
+// laterLongRounds search for the cause of a slow test that was fast when repeated (our choice).
+const laterLongRounds = 2 * pairs.MinLongRounds
+
 // steadiness is what an acceptance knows about ports that may be slow only at times. The pair stage of a few nodes is over in
 // seconds, so such a port often shows first in a later test.
 type steadiness struct {
 	path    dataPath // of the pair stage
-	isOpen  bool     // that stage had no long rounds
+	isOpen  bool     // that stage was asked for fewer than laterLongRounds
 	inDoubt bool     // a later test was slow, and fast when it was repeated
 }
 
@@ -30,12 +33,12 @@ func hasRecovered(before, after []accept.Block) bool {
 	})
 }
 
-// withoutUnsteady leaves out the nodes with an unsteady port that was not confirmed. They cannot pass, and a slow spell would look
+// withoutSuspects leaves out the nodes that the pair tests suspect. They cannot pass, and a slow spell would look
 // like a constant fault of a healthy partner.
-func (a *acceptRun) withoutUnsteady(members []cluster.Member) []cluster.Member {
-	steady := sliceutil.Filter(members, func(m cluster.Member) bool { return a.input.Pairs == nil || !a.input.Pairs.IsUnsteady(m.Host) })
+func (a *acceptRun) withoutSuspects(members []cluster.Member) []cluster.Member {
+	steady := sliceutil.Filter(members, func(m cluster.Member) bool { return !a.input.Pairs.HoldsBack(m.Host) })
 	if n := len(members) - len(steady); n > 0 {
-		fmt.Fprintf(a.Errs, "collectives: excluding %s with an unsteady port\n", textfmt.Count(n, "node"))
+		fmt.Fprintf(a.Errs, "collectives: excluding %s with a suspect port\n", textfmt.Count(n, "node"))
 	}
 	return steady
 }
@@ -50,7 +53,7 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 	}
 	report, _, err := a.extraPairs(ctx, members, s.path, "pairs-long.jsonl.zst", func(p *pairRun) {
 		p.limits = a.pairLimits
-		p.opts.Rounds, p.opts.LongRounds = pairs.LongPartners, pairs.LastingRounds
+		p.opts.Rounds, p.opts.LongRounds = pairs.LongPartners, laterLongRounds
 		p.opts.withoutMNNVL = len(a.racksWithPorts(members)) > 0
 	})
 	if report != nil {

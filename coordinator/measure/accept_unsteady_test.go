@@ -439,7 +439,7 @@ func TestOversubscribedUplinkInTheLongRounds(t *testing.T) {
 				}
 				return usual
 			}
-			f.opts.MaxOversubscription, f.opts.LongRounds = 2, pairs.LastingRounds
+			f.opts.MaxOversubscription, f.opts.LongRounds = 2, laterLongRounds
 			if got := f.accept(t); got.OK() != wantOK || strings.Contains(statusLetters(got.Report), "f") {
 				t.Error(screenOf(t, got.Report))
 			}
@@ -457,7 +457,7 @@ func TestLaterLossOfAllPairsLeavesAPortFailed(t *testing.T) {
 			}
 			return 1
 		}
-		f.opts.LongRounds = pairs.LastingRounds
+		f.opts.LongRounds = laterLongRounds
 		if got := f.accept(t); statusLetters(got.Report) != "ufuu" {
 			t.Errorf("statuses %s\n%s", statusLetters(got.Report), screenOf(t, got.Report))
 		}
@@ -468,7 +468,7 @@ func TestUnsteadyPortIsLeftOutOfTheCollectives(t *testing.T) {
 	simulate(t, "three nodes", func(t *testing.T) {
 		f := newChangingFabric(t, 3, 1)
 		f.halvePort(func() bool { return int(f.seconds())%13 < 4 })
-		f.opts.LongRounds = pairs.MaxLongRounds
+		f.opts.LongRounds = pairs.RetestLongRounds
 		got := f.accept(t)
 		if statuses := statusLetters(got.Report); statuses[f.faulty.Node] != 'u' || strings.Contains(statuses, "f") {
 			t.Errorf("statuses %s with faulty port %v", statuses, f.faulty)

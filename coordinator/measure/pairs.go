@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"busbw/collectives/reduce"
@@ -281,7 +280,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	rounds := p.opts.roundsFor(len(nodes))
 	schedule := pairs.Rounds(len(nodes), rounds)
 	if p.shared != nil {
-		schedule = p.shared.QuietRounds(hosts, rounds)
+		schedule = bench.QuietRounds(p.shared, hosts, rounds)
 	}
 	tester, err := bench.NewPairTester(ctx, b, p.req, p.opts.Bytes)
 	if err != nil {
@@ -311,16 +310,15 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	}
 	bar := newStatus(p.Errs, "pairs")
 	defer bar.Clear()
-	announceLongRounds := sync.OnceFunc(func() {
-		bar.Clear()
-		fmt.Fprintln(p.Errs, "pairs: measuring long rounds, to find ports that are slow only at times")
-	})
+	var announced []string
 	test := &bench.PairRounds{
 		Bench: b, Request: p.req, Tester: tester, Bytes: p.opts.Bytes, Rounds: rounds, Schedule: schedule,
 		Limits: p.limits, Leaf: leaf, Deadline: p.deadline, LongRounds: p.opts.LongRounds, NoLongRounds: p.opts.noLongRounds,
 		Record: func(r record.Result, expected int) error {
-			if r.LongRound {
-				announceLongRounds()
+			if text := describeLongTest(&r); text != "" && !slices.Contains(announced, text) {
+				bar.Clear()
+				fmt.Fprintln(p.Errs, "pairs:", text)
+				announced = append(announced, text)
 			}
 			bar.Expect(expected)
 			bar.Step()
@@ -349,6 +347,18 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		p.report.Notes = append(p.report.Notes, err.Error())
 	}
 	return rerr
+}
+
+// describeLongTest says why a test takes long, or returns "" for a usual one.
+func describeLongTest(r *record.Result) string {
+	switch {
+	case r.Suspect != nil:
+		return fmt.Sprintf("%s %s had slow tests; testing it beside a control pair",
+			textfmt.SanitizeNode(r.Hosts[r.Suspect.A]), pairs.RailName(r.Suspect.Rail))
+	case r.LongRound:
+		return "measuring long rounds, to find ports that are slow only at times"
+	}
+	return ""
 }
 
 // judgePartial judges the results of a launch that ended early, if they include any pair.

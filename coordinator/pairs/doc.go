@@ -12,10 +12,9 @@
 // Before that, it leaves out the samples that an oversubscribed uplink slowed (contention.go); [Survey] adds the
 // measurements for that.
 //
-// These steps take the best of repeated samples, so they miss a port that is slow only at times. For that, Judge counts the
-// samples that were slow while others of the same test were fast (dips.go). It asks for long rounds if one port has too many, and
-// only those rounds can fail it (unsteady.go). A loss that begins in them and stays is judged by the three steps again (lasting.go).
-// A port whose dips another slow port hides gets a warning (recurring.go), and so does one that recovers (recovered.go).
+// These steps take the best of repeated samples, so they miss a port that is slow only at times. For that, [Search] adds long
+// rounds. Statistics choose the suspects (suspects.go), and only a trial beside a control pair fails one (trial.go). A loss that
+// begins in the long rounds and stays keeps its nodes from passing (lasting.go). unsteady.go turns all that into culprits.
 //
 // Where the data cannot decide, the [Report] proposes further measurements.
 //

@@ -36,7 +36,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 			r = t.judgeWithLineRate(l)
 		}
 		if t.canShowUnsteady() {
-			t.timeline().flagUnsteady(r, l)
+			r = t.withUnsteady(r, l)
 		}
 		t.namePorts(r)
 		t.flagSubstitutes(r)

@@ -19,6 +19,12 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 		}
 		both.addLaterCulprit(c)
 	}
+	for _, node := range later.Good { // an unsteady port may have explained the doubt about it
+		implicates := func(c Culprit) bool { return c.implicates(node) }
+		if slices.ContainsFunc(r.Culprits, implicates) && !slices.ContainsFunc(both.Culprits, implicates) {
+			both.Good = append(both.Good, node)
+		}
+	}
 	for _, f := range later.Fabric {
 		if f.Node == "" { // the first test has compared the port counts, among more nodes
 			both.addLaterFinding(f)
@@ -78,4 +84,38 @@ func (r *Report) addLaterFinding(f record.Finding) {
 // isWorse reports whether later is a warning or a failure, and more severe than first.
 func isWorse(later, first record.Verdict) bool {
 	return (later == record.Fail || later == record.Warn) && first != later && first != record.Fail
+}
+
+func (c *Culprit) hasRail(rail int) bool { return c.Rails == nil || slices.Contains(c.Rails, rail) }
+
+func (c *Culprit) isInOneNode() bool { return len(c.Nodes) == 1 && (c.Kind == Port || c.Kind == Node) }
+
+// hasRailsOf reports whether all rails of other are among those of c.
+func (c *Culprit) hasRailsOf(other *Culprit) bool {
+	return c.Rails == nil || other.Rails != nil && sliceutil.All(other.Rails, c.hasRail)
+}
+
+// includes reports whether c is a node or port that has an end of other.
+func (c *Culprit) includes(other *Culprit) bool {
+	return c.isInOneNode() && slices.Contains(other.Nodes, c.Nodes[0]) && c.hasRailsOf(other)
+}
+
+// explains reports whether other is what the rules for constant faults make of a slow spell of c.
+func (c *Culprit) explains(other *Culprit) bool {
+	isSmall := other.isInOneNode() || other.Kind == Path || other.Kind == Undecided && len(other.Nodes) <= 2
+	hasItsNodes := sliceutil.All(c.Nodes, func(node string) bool { return slices.Contains(other.Nodes, node) })
+	return isSmall && hasItsNodes && c.hasRailsOf(other) && other.GBps > FailedGBps
+}
+
+// replaceWith adds c in the place of the culprits that it explains. A warning replaces no failure.
+func (r *Report) replaceWith(c Culprit) {
+	r.Culprits = slices.DeleteFunc(r.Culprits, func(o Culprit) bool {
+		return c.explains(&o) && (c.Verdict == record.Fail || o.Verdict != record.Fail)
+	})
+	r.add(c)
+}
+
+func (r *Report) add(c Culprit) {
+	r.Culprits, r.Good = append(r.Culprits, c), slices.DeleteFunc(r.Good, c.implicates)
+	r.sortCulprits()
 }

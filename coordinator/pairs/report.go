@@ -96,10 +96,10 @@ type Report struct {
 	Fabric  []record.Finding `json:"fabric,omitempty"`           // findings without a slow part: about the whole set, or a port count
 	Open    *OpenPairs       `json:"-"`                          // nil if there are none
 
-	longRounds int    // see LongRounds
-	slowLater  bool   // a part was slow only in a later test
-	partial    bool   // some ports were measured only under contention, or with conflicting results
-	judged     *Table // the samples by which the nodes were judged; nil: all
+	needs     needs  // see Search
+	slowLater bool   // a part was slow only in a later test
+	partial   bool   // some ports were measured only under contention, or with conflicting results
+	judged    *Table // the samples by which the nodes were judged; nil: all
 }
 
 // Verdict returns the verdict on the whole table.

@@ -69,7 +69,12 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 			switch {
 			case r.Bytes <= maxLatencyBytes:
 				t.Latency = append(t.Latency, s)
+			case r.Suspect != nil:
+				if slices.Contains(r.Pairs, *r.Suspect) && r.Suspect.Rail < t.Rails {
+					t.addToTrial(port{r.Suspect.A, r.Suspect.Rail}, s)
+				}
 			case r.LongRound:
+				s.series = r.Series
 				t.Long = append(t.Long, s)
 			default:
 				t.Bandwidth = append(t.Bandwidth, s)

@@ -42,14 +42,35 @@ func Rounds(n, limit int) [][][2]int {
 	return rounds
 }
 
-// RoundsToRepeat returns the rounds through which the long rounds cycle. The arguments are those of [Rounds]. They connect
+// roundsToRepeat returns the rounds that the check for lasting losses repeats. The arguments are those of [Rounds]. They connect
 // all nodes, or one node could be the only one to use an uplink.
-func RoundsToRepeat(n, limit int) [][][2]int {
+func roundsToRepeat(n, limit int) [][][2]int {
 	all := Rounds(n, limit)
 	if len(all) <= LongPartners {
 		return Rounds(n, LongPartners)
 	}
 	return [][][2]int{all[0], all[1], all[len(all)/2+1]}
+}
+
+// neighborRounds pairs each of n nodes with both of its neighbors, in the order of the groups, and with a third node.
+// Neighbors often share a leaf, so that no uplink hides what their ports lose.
+func neighborRounds(n int, groups [][]int) [][][2]int {
+	if n <= LongPartners+1 {
+		return Rounds(n, 0)
+	}
+	rounds, nodes := make([][][2]int, LongPartners), slices.Concat(groups...)
+	for node := range n {
+		if !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
+		}
+	}
+	for i := range n - n%2 {
+		rounds[i%2] = append(rounds[i%2], [2]int{nodes[i], nodes[(i+1)%n]})
+	}
+	for i := range n / 2 {
+		rounds[2] = append(rounds[2], [2]int{nodes[i], nodes[i+(n+1)/2]})
+	}
+	return rounds
 }
 
 func gcd(a, b int) int {

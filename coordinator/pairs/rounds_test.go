@@ -61,7 +61,7 @@ func isConnected(nodes int, rounds [][][2]int) bool {
 func TestFewRoundsConnectAllNodes(t *testing.T) {
 	for nodes := 2; nodes <= 130; nodes++ {
 		for _, limit := range []int{0, 2, 3, 4, 5, 7, 12} {
-			rounds, repeated := Rounds(nodes, limit), RoundsToRepeat(nodes, limit)
+			rounds, repeated := Rounds(nodes, limit), roundsToRepeat(nodes, limit)
 			if !isConnected(nodes, rounds) || !isConnected(nodes, repeated) {
 				t.Errorf("%d nodes, %d rounds: some nodes never meet", nodes, limit)
 			}

@@ -27,10 +27,11 @@ type Sharing struct {
 	Groups        []Group  `json:"groups,omitempty"`    // absent if they were not found
 	Ungrouped     []string `json:"ungrouped,omitempty"` // nodes whose group is unknown
 
-	hasLeaves         bool // the user has listed the leaf switches
-	timesMessages     bool // the pairs timed single messages, so their rates can add up to more than the uplink carries
-	hasReliableGroups bool // see grouping.reliable
-	lightPairs        int  // that can run at once without contention
+	HasReliableGroups bool `json:"-"` // see grouping.reliable
+	LightPairs        int  `json:"-"` // that can run at once without contention
+
+	hasLeaves     bool // the user has listed the leaf switches
+	timesMessages bool // the pairs timed single messages, so their rates can add up to more than the uplink carries
 }
 
 // Group is a set of nodes that share an uplink on each rail.
@@ -63,7 +64,7 @@ func (c *contention) worstSharing(expected float64) *Sharing {
 func (c *contention) sharing(expected float64) *Sharing {
 	s := &Sharing{Verdict: record.Warn, AloneGBps: c.alone, TogetherGBps: c.together, Ratio: c.alone / c.together, Expected: expected}
 	s.hasLeaves, s.timesMessages = len(leavesOf(c.t.Leaf)) > 1, !c.t.streamed
-	s.lightPairs, s.hasReliableGroups = c.lightPairs(), c.groups != nil && c.groups.reliable
+	s.LightPairs, s.HasReliableGroups = c.lightPairs(), c.groups != nil && c.groups.reliable
 	if c.groups != nil {
 		c.describeGroups(s)
 	}
@@ -120,6 +121,20 @@ func (c *contention) describeGroups(s *Sharing) {
 	if 3*nodes >= len(c.t.Nodes)-len(s.Ungrouped)-1 {
 		s.BisectionGBps = gbps
 	}
+}
+
+// ReliableGroups returns the indexes of the nodes of each group that has a pair, if pairs within a group are known to share no link.
+func (s *Sharing) ReliableGroups(nodes []string) [][]int {
+	if s == nil || !s.HasReliableGroups {
+		return nil
+	}
+	groups := make([][]int, len(s.Groups))
+	for n, name := range nodes {
+		if i := slices.IndexFunc(s.Groups, func(g Group) bool { return slices.Contains(g.Nodes, name) }); i >= 0 {
+			groups[i] = append(groups[i], n)
+		}
+	}
+	return slices.DeleteFunc(groups, func(members []int) bool { return len(members) < 2 })
 }
 
 // RoundedRatio returns the ratio as a user would state it.

@@ -408,7 +408,7 @@ func TestBisectionNeedsAThirdOfTheNodes(t *testing.T) {
 	expectByRule(t, "two of seven, but not of eight", "50 0", bisection(0, 2, 5), bisection(0, 2, 6))
 	expectByRule(t, "nodes without a group do not count", "50 0", bisection(3, 2, 5), bisection(3, 2, 6))
 	expectByRule(t, "the weaker half, rounded down", "150 150", bisection(0, 4, 4, 4, 4), bisection(0, 4, 4, 4, 4, 4))
-	expectByRule(t, "all fields", "{pass 45 5 1.5 2 50 [{L0 [n0] 50 1} {L1 [n1 n2 n3] 100 1.5}] [n4 n5] true true}",
+	expectByRule(t, "all fields", "{pass 45 5 1.5 2 50 [{L0 [n0] 50 1} {L1 [n1 n2 n3] 100 1.5}] [n4 n5] false 1 true true}",
 		*sharingOfLeaves(2, 2, 1, 3))
 }
 

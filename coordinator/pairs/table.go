@@ -40,6 +40,7 @@ type Sample struct {
 	Value      float64 // GB/s per direction, or seconds in Table.Latency
 	Annotation string  // an operator's comment on the value, such as "crossing TOR"
 
+	series     int     // see record.Result.Series
 	medianGBps float64 // of its median message; 0 if unknown
 }
 
@@ -63,13 +64,14 @@ type Table struct {
 	LineGBps   float64   // speed of a port; 0 if unknown
 	fullGBps   float64   // its line rate, which is less in a narrow slot
 	Bandwidth  []Sample
-	Long       []Sample // bandwidths of the long rounds, which only flagUnsteady judges
+	Long       []Sample // bandwidths of the long rounds, which only withUnsteady judges
 	Latency    []Sample // of small messages; supporting evidence that never flags a part by itself
 
 	WrongData   [][2]string // pairs that count as failed because validation failed
 	Saved       bool        // read from a file, so nothing can be measured again
 	CorruptLine int         // line at which a GPU test reported wrong data; 0 if none did
 
+	trials      []trial             // in the order of time
 	ports       []string            // descriptions of the RDMA ports, by node and then rail; nil if unknown
 	portCounts  record.PairPorts    // zero if unknown
 	substitutes []record.Substitute // rails that were not measured
@@ -101,7 +103,11 @@ func (t *Table) Check() error {
 	case len(t.Bandwidth) > MaxSamples:
 		return fmt.Errorf("a pair table of %d samples: the limit is %d", len(t.Bandwidth), MaxSamples)
 	}
-	for _, list := range [][]Sample{t.Bandwidth, t.Long, t.Latency} {
+	lists := [][]Sample{t.Bandwidth, t.Long, t.Latency}
+	for _, x := range t.trials {
+		lists = append(lists, x.samples)
+	}
+	for _, list := range lists {
 		for _, s := range list {
 			n := len(t.Nodes)
 			if s.A < 0 || s.A >= n || s.B < 0 || s.B >= n || s.A == s.B || s.Rail < 0 || s.Rail >= t.Rails ||

@@ -1,65 +1,41 @@
 package pairs
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
-	"time"
 
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
 )
 
-// A long round repeats an earlier round with longer tests, and takes 3 s or more by default. These numbers are our choice.
+// These numbers are our choice.
 const (
-	// MinLongRounds miss 3 % of the faults that come back after 15 s on average.
-	MinLongRounds = 16
-	// MaxLongRounds let a port that is slow for a quarter of the time stand out beside only one other pair.
-	MaxLongRounds = 48
-	// LongPartners is the number of partners of a node in the long rounds.
-	LongPartners = 3
-
-	longRoundsStep = 8  // are measured between two judgements
-	burstRounds    = 21 // outlast a minute of other load, which may have used just one port
-	longTimeFactor = 20
-
-	// maxFailChance is the significance level for a failure, over all ports. That for a warning is maxChance.
-	maxFailChance = 0.001
-	// minOnlyShare of a failing port's dips must have slowed no other pair.
-	minOnlyShare = 0.25
-	// minCompanionShare of a port's dips with one partner make another pair as unsteady as the port.
-	minCompanionShare = 0.6
+	maxFruitless = 2   // trials that fail no port, as a slow pair has two ends; twice as many if ports clearly lag
+	maxSlowShare = 0.1 // of a rail's long tests, which rare collisions of routes can slow
 )
 
 // UnsteadyRemedy is what to do about an unsteady port.
 const UnsteadyRemedy = "rule out other traffic on the port; watch its pause and error counters and its temperature under load; " +
 	"then swap the cable or module, the switch port, the NIC"
 
-// LongTime returns the duration of a test in a long round, given the usual one.
-func LongTime(usual time.Duration) time.Duration {
-	return max(usual, min(longTimeFactor*usual, time.Second))
-}
-
 // Dips counts the tests of a part that is slow only at times.
 type Dips struct {
-	Slow  int  `json:"slow_tests"`
-	Tests int  `json:"tests"`
-	Past  bool `json:"past,omitempty"` // it was fast throughout MaxLongRounds afterwards
+	Slow  int `json:"slow_tests"`
+	Tests int `json:"tests"`
 }
 
 func (d *Dips) String() string { return fmt.Sprintf("in %d of %d tests", d.Slow, d.Tests) }
 
-// IsPast reports whether the part was slow at times, but no longer is. Its node can then pass.
-func (c *Culprit) IsPast() bool { return c.Unsteady != nil && c.Unsteady.Past }
-
-// LongRounds returns how many long rounds the table should have when it is judged next, or 0 if it needs no more.
-func (r *Report) LongRounds() int { return r.longRounds }
-
-// IsUnsteady reports whether a port of the node is slow at times, and so keeps it from passing.
-func (r *Report) IsUnsteady(node string) bool {
-	return slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
-		return c.Unsteady != nil && !c.IsPast() && c.isInOneNode() && c.Nodes[0] == node
+// HoldsBack reports whether the node or a port of it is a suspect: the evidence is too weak to fail it, and too strong to pass it.
+// r may be nil.
+func (r *Report) HoldsBack(node string) bool {
+	return r != nil && slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
+		return c.Verdict == record.Warn && c.isInOneNode() && c.Nodes[0] == node
 	})
 }
 
@@ -73,193 +49,219 @@ func (t *Table) canShowUnsteady() bool {
 	return !t.OneMachine && !t.GPUs && !t.history && slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Test != 0 })
 }
 
-// flagUnsteady flags the parts that dip too often for chance or become slow, and decides whether more long rounds are needed.
-func (t *timeline) flagUnsteady(r *Report, l Limits) {
-	var ports []portDips
-	candidates := 0.0 // ports that chance could have picked
-	sets := t.findLags()
-	for _, p := range sliceutil.Pointers(sets) {
-		ports = append(ports, p.dipsByPort()...)
-		if len(p.lags) > 0 && t.hasPeersOnRail() {
-			candidates += float64(len(t.Nodes))
-		} else if len(p.lags) > 0 {
-			candidates = float64(len(t.Nodes) * t.Rails)
+// An inquiry is what the screen and the trials have shown so far.
+type inquiry struct {
+	*screen
+	known    portSet // flagged ports, which explain the slow tests of their pairs
+	failed   portSet // those of them that are always slow, or have failed a trial
+	tried    portSet // are not suspected again
+	culprits []Culprit
+	notes    []string
+	needs    needs
+}
+
+// withUnsteady returns r with the parts that are slow only at times, and with what it takes to decide about them.
+func (t *Table) withUnsteady(r *Report, l Limits) *Report {
+	q := &inquiry{screen: t.newScreen(r.Sharing != nil), tried: portSet{}}
+	alwaysSlow := q.alwaysSlow(r)
+	q.known, q.failed = maps.Clone(alwaysSlow), maps.Clone(alwaysSlow)
+	mayHaveTwoLevels := !t.streamed || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Kind == Uplink })
+	hasLag := len(q.points(q.signs[0], alwaysSlow)) > 0 || !mayHaveTwoLevels && len(q.points(q.lags, alwaysSlow)) > 0
+	if hasLag || r.Sharing != nil { // a shared uplink hides the lags of most usual tests
+		q.needs.longRounds = MinLongRounds
+	}
+	q.judgeTrials()
+	q.judgeUntried()
+	if len(t.Long) > 0 && len(q.culprits) > 0 && len(r.Culprits) > 0 { // the slow spells may have implicated partners
+		view := *t
+		view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool {
+			return !q.isSlow(s) || !q.known.hasEndOf(s) || alwaysSlow.hasEndOf(s)
+		})
+		if again := view.judgeWithLineRate(l); len(again.Good) >= len(r.Good) { // fewer samples can lose the proof of a shared link
+			r = again
 		}
 	}
-	done, transfers := t.done, t.longTransfers(r)
-	isRecovering, paths := t.withdrawRecovered(r), t.longPathsByRail(transfers)
-	named := sliceutil.Filter(ports, func(d portDips) bool { return candidates*d.chance() <= maxChance })
-	for _, d := range named {
-		isConfirmed := candidates*d.longChance() <= maxFailChance && t.isOwnFault(d) && !d.hasCompanion(paths[d.rail])
-		t.flagDips(r, d, isConfirmed)
-	}
-	t.clearPartners(r, l)
-	t.flagSlowdowns(r, l, transfers)
-	mayRecur := t.flagRecurring(r, paths) || done == 0 && t.variesBesideFlaggedPort(r)
-	t.warnOfSlowTests(r, transfers)
-	hasPeers := slices.ContainsFunc(sets, func(p peerRounds) bool { return len(p.shares) > 0 })
-	if !hasPeers && !r.HasUnsteady() {
-		t.noteVariation(r)
-	}
-	isUnconfirmed := func(c Culprit) bool { return c.Unsteady != nil && c.Verdict != record.Fail }
-	isOpen := isRecovering || mayRecur || slices.ContainsFunc(r.Culprits, isUnconfirmed)
-	if lead, ok := leadOf(ports, r.Sharing != nil && done == 0); ok && len(named) == 0 {
-		isOpen = isOpen || done == 0 || len(lead.inLongRounds().dips) > 0
-		t.noteDips(r, lead)
-	}
-	if done == 0 && len(named) > 0 || isOpen && done < MaxLongRounds {
-		r.longRounds = max(MinLongRounds, min(done+longRoundsStep, MaxLongRounds))
-	} else if done < MaxLongRounds+LastingRounds && t.isSlowingDown(r, transfers) {
-		r.longRounds = done + longRoundsStep
-	}
-}
-
-// leadOf returns the worst port of a node that has at least half of all dips. Among few pairs, that is all the evidence
-// that the usual rounds can give.
-func leadOf(ports []portDips, areExplained bool) (lead portDips, ok bool) {
-	all, byNode := 0, map[int]int{}
-	for _, d := range ports {
-		all += len(d.dips)
-		byNode[d.node] += len(d.dips)
-	}
-	for _, d := range ports {
-		if !areExplained && isAtLeastHalf(byNode[d.node], all) && len(d.dips) > len(lead.dips) {
-			lead, ok = d, true
+	t.doubtRecovered(r)
+	for _, c := range q.culprits {
+		decides := func(o Culprit) bool {
+			return o.includes(&c) || o.Kind == Path && o.Verdict == record.Fail && c.explains(&o)
+		}
+		if c.Kind == Port || !slices.ContainsFunc(slices.Concat(r.Culprits, q.culprits), decides) {
+			r.replaceWith(c)
 		}
 	}
-	return lead, ok
+	r.needs = q.needs
+	if len(t.Long) > 0 {
+		t.flagLasting(r, q.failed)
+	}
+	q.stateSlowTests(r)
+	return r
 }
 
-// isOwnFault reports whether the dips in the long rounds rule out the rail, a partner, a shared link and one burst of load.
-func (t *Table) isOwnFault(d portDips) bool {
-	d = d.inLongRounds()
-	if !t.hasPeersOnRail() || len(d.partners()) < minWitnesses {
-		return false
-	}
-	rounds, only := d.rounds(), sliceutil.Count(d.dips, func(l *lag) bool { return l.isOnly })
-	return rounds[len(rounds)-1]-rounds[0] >= burstRounds && float64(only) >= minOnlyShare*float64(len(d.dips))
-}
-
-// hasCompanion reports whether another pair of the rail is slow about as often, as it would be behind the same uplink.
-func (d portDips) hasCompanion(mostSlowFirst []longPath) bool {
-	most := 0
-	if i := slices.IndexFunc(mostSlowFirst, func(p longPath) bool { return !d.isEndOf(p.Sample) }); i >= 0 {
-		most = len(mostSlowFirst[i].slow)
-	}
-	return float64(most) >= minCompanionShare*float64(len(d.inLongRounds().dips))/LongPartners
-}
-
-// flagDips reports a port whose dips are not chance.
-func (t *timeline) flagDips(r *Report, d portDips, isConfirmed bool) {
-	c := t.culpritOf(d)
-	long, slow := len(t.long.of(d.node, d.isEndOf)), len(d.inLongRounds().dips)
-	lags := sliceutil.Count(d.lags, func(l *lag) bool { return l.isLong })
-	hasFailed := slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return o.Verdict == record.Fail && o.includes(&c) })
-	isFlagged := slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return o.established() && c.explains(&o) })
-	staysSlow := long > 0 && lags == long
-	isConstant := staysSlow && (isFlagged || hasFailed)
-	if isConstant || hasFailed && !isConfirmed {
-		return // the rules for constant faults have it
-	}
-	c.Unsteady.Past = t.done >= MaxLongRounds && lags == 0
-	switch {
-	case isConfirmed:
-		c.Verdict, c.Confidence = record.Fail, record.ConfidenceHigh
-		c.Why = append(c.Why, fmt.Sprintf("confirmed: slow in %d of the %d tests of the long rounds", slow, long))
-	case !t.hasPeersOnRail():
-		c.Why = append(c.Why, "with fewer than four nodes, other load on that rail would look the same")
-	case long > 0:
-		c.Why = append(c.Why, fmt.Sprintf("not confirmed: slow in %d of the %d tests of the long rounds", slow, long))
-	}
-	r.replaceWith(c)
-}
-
-// culpritOf returns a warning about the part that has the dips.
-func (t *timeline) culpritOf(d portDips) Culprit {
-	shown := sliceutil.Filter(d.dips, func(l *lag) bool { return l.Direction == OneWay })
-	if len(shown) == 0 {
-		shown = d.dips
-	}
-	c := Culprit{
-		Kind: Port, Nodes: []string{t.Nodes[d.node]}, Verdict: record.Warn, Confidence: record.ConfidenceMedium,
-		Direction: shown[0].Direction,
-		GBps:      median(sliceutil.Map(shown, func(l *lag) float64 { return l.Value })),
-		Want:      straggler.SinglePair.Limit(median(sliceutil.Map(shown, func(l *lag) float64 { return l.typical }))),
-		Unsteady:  &Dips{Slow: len(d.dips), Tests: len(t.usual.of(d.node, d.isEndOf)) + len(t.long.of(d.node, d.isEndOf))},
-	}
-	if t.Rails > 1 {
-		c.Rails = []int{d.rail}
-	}
-	partners := d.partners()
-	if len(partners) == 1 {
-		c.Kind, c.Nodes = Path, append(c.Nodes, t.Nodes[partners[0]])
-		if len(t.Nodes) == 2 {
-			c.Kind = Undecided
+// alwaysSlow returns the ports that r flags, and that no test has shown to be fast.
+func (s *screen) alwaysSlow(r *Report) portSet {
+	slow := portSet{}
+	for _, c := range r.Culprits {
+		if !c.isInOneNode() || !c.established() {
+			continue
 		}
-	}
-	others := len(d.peers.lags) - len(d.lags)
-	c.Why = []string{fmt.Sprintf("over %g %% slower than the pairs beside it %s, with %s; those pairs had %s",
-		100*straggler.SinglePair.Margin(), c.Unsteady, textfmt.Count(len(partners), "partner"), textfmt.Count(others, "such test"))}
-	return c
-}
-
-// noteDips states dips that are too few for a warning.
-func (t *timeline) noteDips(r *Report, d portDips) {
-	if c := t.culpritOf(d); !slices.ContainsFunc(r.Culprits, func(o Culprit) bool { return c.explains(&o) }) {
-		r.noteSlowTests(fmt.Sprintf("%s reached only %s, which can be chance", c.Subject(), c.got()))
-	}
-}
-
-// noteVariation counts the slow repeats of a table without peers, such as that of two nodes with one port each, if no finding has.
-func (t *Table) noteVariation(r *Report) {
-	all := slices.Concat(t.Bandwidth, t.Long)
-	if slow := t.countSlowRepeats(all); slow > 0 {
-		r.noteSlowTests(fmt.Sprintf("in %d of %d tests, a pair was over %g %% slower than at another time; "+
-			"without a second pair, an unsteady port looks like other load", slow, len(all), 100*straggler.SinglePair.Margin()))
-	}
-}
-
-func (r *Report) noteSlowTests(note string) {
-	r.Notes, r.SlowTests = append(r.Notes, note), append(r.SlowTests, note)
-}
-
-// countSlowRepeats counts the samples that are clearly slower than another of the same transfer.
-func (t *Table) countSlowRepeats(samples []Sample) (slow int) {
-	for _, repeats := range sliceutil.GroupBy(samples, t.units) {
-		best := slices.Max(valuesOf(repeats))
-		slow += sliceutil.Count(repeats, func(s Sample) bool { return straggler.SinglePair.Slow(s.Value, best) })
+		node := slices.Index(s.Nodes, c.Nodes[0])
+		for rail := range s.Rails {
+			if c.hasRail(rail) && slices.ContainsFunc(sidesOf(c.Direction), func(d side) bool { return s.full[s.unit(node, rail, d)] < c.Want }) {
+				slow[port{node, rail}] = true
+			}
+		}
 	}
 	return slow
 }
 
-func (c *Culprit) isInOneNode() bool { return len(c.Nodes) == 1 && (c.Kind == Port || c.Kind == Node) }
-
-// hasRailsOf reports whether all rails of other are among those of c.
-func (c *Culprit) hasRailsOf(other *Culprit) bool {
-	return c.Rails == nil || other.Rails != nil && sliceutil.All(other.Rails, c.hasRail)
+// judgeTrials flags or clears the ports whose trials are over, and continues the last one otherwise.
+func (q *inquiry) judgeTrials() {
+	for _, x := range q.trials {
+		if q.outcomeOf(x, nil).verdict() == record.Fail {
+			q.known[x.port], q.failed[x.port] = true, true
+		}
+	}
+	for i, x := range q.trials {
+		o := q.outcomeOf(x, q.failed)
+		q.tried[x.port] = true
+		if i == len(q.trials)-1 && !o.isOver() {
+			q.needs.trial = q.lineups(x.port)
+		}
+		switch isLagging := q.clearlyLags(x.port, q.known); {
+		case o.verdict() != record.Pass && (o.partners > 1 || !isLagging):
+			q.flag(x.port, o.verdict(), o.strikes, o.tests, o.String())
+		case isLagging:
+			q.flagSigns(x.port, record.Warn, "it lagged while all pairs ran; "+o.String())
+		case q.needs.trial != nil:
+			q.flagSigns(x.port, record.Unknown, "its trial did not finish")
+		default:
+			c := q.culpritAt(x.port)
+			q.notes = append(q.notes, fmt.Sprintf("%s had slow tests; %s", c.Subject(), o))
+		}
+	}
 }
 
-// includes reports whether c is a node or port that has an end of other.
-func (c *Culprit) includes(other *Culprit) bool {
-	return c.isInOneNode() && slices.Contains(other.Nodes, c.Nodes[0]) && c.hasRailsOf(other)
+// judgeUntried plans the next trial, and keeps the suspects that have had none from passing.
+func (q *inquiry) judgeUntried() {
+	fruitless := sliceutil.Count(q.trials, func(x trial) bool { return !q.failed[x.port] })
+	for {
+		p, lead := q.nextSuspect(q.known, q.tried)
+		if lead <= suspectLead {
+			return
+		}
+		q.tried[p] = true
+		isLagging := q.clearlyLags(p, q.known)
+		isNodeFlagged := slices.ContainsFunc(q.culprits, func(c Culprit) bool { return c.isInOneNode() && c.Nodes[0] == q.Nodes[p.node] })
+		wantsTrial := len(q.Long) > 0 && !isNodeFlagged && fruitless < maxFruitless*(1+stats.Bit(isLagging))
+		if wantsTrial && q.needs.trial == nil {
+			if q.needs.trial = q.lineups(p); q.needs.trial == nil && !isLagging { // among too few nodes, only time can tell
+				q.needs.longRounds = RetestLongRounds
+			}
+		}
+		const why = "it lagged more often than other ports, and has had no trial of its own"
+		switch {
+		case isLagging:
+			q.flagSigns(p, record.Warn, why)
+		case wantsTrial && q.needs.trial != nil:
+			q.flagSigns(p, record.Unknown, why)
+		case isNodeFlagged:
+			q.known[p] = true
+		default:
+			return
+		}
+	}
 }
 
-// explains reports whether other is what the rules for constant faults make of a slow spell of c.
-func (c *Culprit) explains(other *Culprit) bool {
-	isSmall := other.isInOneNode() || other.Kind == Path || other.Kind == Undecided && len(other.Nodes) <= 2
-	hasItsNodes := sliceutil.All(c.Nodes, func(node string) bool { return slices.Contains(other.Nodes, node) })
-	return isSmall && hasItsNodes && c.hasRailsOf(other) && other.GBps > FailedGBps
+func (t *Table) culpritAt(p port) Culprit {
+	c := Culprit{Kind: Port, Nodes: []string{t.Nodes[p.node]}, Confidence: record.ConfidenceMedium}
+	if t.Rails > 1 {
+		c.Rails = []int{p.rail}
+	}
+	return c
 }
 
-// replaceWith adds c in the place of the culprits that it explains. A warning replaces no failure.
-func (r *Report) replaceWith(c Culprit) {
-	r.Culprits = slices.DeleteFunc(r.Culprits, func(o Culprit) bool {
-		return c.explains(&o) && (c.Verdict == record.Fail || o.Verdict != record.Fail)
+// flagSigns flags a port for its slow tests outside a trial.
+func (q *inquiry) flagSigns(p port, v record.Verdict, why string) {
+	if slow := q.signsOf(p, q.known); len(slow) > 0 {
+		q.flag(p, v, slow, sliceutil.Count(q.Bandwidth, p.isEndOf)+sliceutil.Count(q.Long, p.isEndOf), why)
+	}
+}
+
+// flag names a port that was slow in some of its tests. If those had one partner, either end may be the cause.
+func (q *inquiry) flag(p port, v record.Verdict, slow []Sample, tests int, why string) {
+	shown := sliceutil.Filter(slow, func(s Sample) bool { return s.Direction == OneWay })
+	if len(shown) == 0 {
+		shown = slow
+	}
+	c := q.culpritAt(p)
+	c.Verdict, c.Direction, c.Unsteady, c.Why = v, shown[0].Direction, &Dips{Slow: len(slow), Tests: tests}, []string{why}
+	c.GBps, c.Want = median(valuesOf(shown)), straggler.SinglePair.Limit(median(sliceutil.Map(shown, q.fullRate)))
+	if v == record.Fail {
+		c.Confidence = record.ConfidenceHigh
+	}
+	if partners := p.partnersIn(slow); len(partners) == 1 {
+		c.Kind, c.Nodes = Undecided, namesOf(q.Nodes, []int{min(p.node, partners[0]), max(p.node, partners[0])})
+	}
+	q.known[p] = c.Kind == Port || len(q.Nodes) == 2 // otherwise a trial of the other end can decide
+	q.culprits = append(q.culprits, c)
+}
+
+// doubtRecovered rules out a constant cause for the parts that are fast in their last long tests. A shared part keeps its verdict, because
+// its slow spell may have hidden a slow port.
+func (t *Table) doubtRecovered(r *Report) {
+	for _, c := range sliceutil.Pointers(r.Culprits) {
+		long := sliceutil.Filter(t.Long, func(s Sample) bool {
+			isOnPath := c.Kind != Path || slices.Contains(c.Nodes, t.Nodes[s.A]) && slices.Contains(c.Nodes, t.Nodes[s.B])
+			return isOnPath && c.Covers(t, s)
+		})
+		last := testsOf(long)
+		gbps := median(valuesOf(slices.Concat(last[max(0, len(last)-2*LongPartners):]...)))
+		hasRecovered := c.GBps > FailedGBps && gbps >= c.Want && straggler.SharedLink.Slow(c.GBps, gbps)
+		if !hasRecovered || !c.established() || c.Kind == Undecided {
+			continue
+		}
+		c.wasFaster, r.slowLater = true, true
+		if why := "it reached " + formatGBps(gbps) + " in the long rounds"; c.Kind == All || c.Kind == Leaf {
+			c.Why = append(c.Why, why)
+		} else {
+			c.weaken(why)
+		}
+	}
+}
+
+// weaken leaves only a warning of c, for the given reason.
+func (c *Culprit) weaken(why string) {
+	c.Verdict, c.Confidence, c.Steady, c.Why = record.Warn, record.ConfidenceMedium, false, append(c.Why, "not confirmed: "+why)
+}
+
+// stateSlowTests counts the slow tests that neither a culprit nor a shared link explains. It warns if a rail has many.
+func (q *inquiry) stateSlowTests(r *Report) {
+	isOpen := func(s Sample) bool { return !q.known.hasEndOf(s) }
+	isExplained := r.Sharing != nil || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return !c.isInOneNode() })
+	testsOnRail := func(slow []Sample) int {
+		return sliceutil.Count(q.Long, func(s Sample) bool { return s.Rail == slow[0].Rail && isOpen(s) })
+	}
+	slower := q.slowerThanIn([][]Sample{q.Bandwidth, q.Long}, q.Bandwidth, q.Long)
+	disturbed := sliceutil.Filter(sliceutil.GroupBy(sliceutil.Filter(slower[1], isOpen), railOf), func(slow []Sample) bool {
+		return float64(len(slow)) > maxSlowShare*float64(testsOnRail(slow))
 	})
-	r.add(c)
-}
-
-func (r *Report) add(c Culprit) {
-	r.Culprits, r.Good = append(r.Culprits, c), slices.DeleteFunc(r.Good, c.implicates)
-	r.sortCulprits()
+	switch slow, percent := sliceutil.Filter(slices.Concat(slower...), isOpen), 100*straggler.SinglePair.Margin(); {
+	case isExplained || len(slow) == 0:
+	case len(disturbed) > 0:
+		slow, subject := slices.Concat(disturbed...), "pairs"
+		if len(disturbed) < q.Rails {
+			subject += " of rail " + formatInts(sliceutil.Distinct(sliceutil.Map(slow, railOf)))
+		}
+		count := &Dips{Slow: len(slow), Tests: sliceutil.Sum(sliceutil.Map(disturbed, testsOnRail))}
+		r.slowLater = true
+		r.Fabric = append(r.Fabric, record.Finding{ID: findingid.Pairs, Verdict: record.Warn, Subject: subject, Remedy: SharedSlowdownRemedy,
+			Got:  fmt.Sprintf("about %s %s", formatGBps(median(valuesOf(slow))), count),
+			Want: fmt.Sprintf("a loss of over %g %% in at most %g %% of the tests", percent, 100*maxSlowShare)})
+	default:
+		s := slices.MinFunc(slow, func(a, b Sample) int { return cmp.Compare(q.share(a), q.share(b)) })
+		q.notes = append(q.notes, fmt.Sprintf("pairs lost over %g %% %s, down to %s (%s), which can be chance", percent,
+			&Dips{Slow: len(slow), Tests: len(q.Bandwidth) + len(q.Long)}, formatGBps(s.Value), q.probe(s.A, s.B, s.Rail, s.Direction).Name))
+	}
+	r.Notes, r.SlowTests = append(r.Notes, q.notes...), q.notes
 }

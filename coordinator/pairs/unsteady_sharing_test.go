@@ -1,57 +1,93 @@
 package pairs
 
 import (
-	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"busbw/reports/sliceutil"
 )
 
-func crossesUplink(s Sample) bool { return s.A < 4 != (s.B < 4) }
-
-// behindUplink measures the usual rounds of two leaves of four nodes, whose uplink halves the pairs that run together.
-func behindUplink(fault func(Sample, float64) float64) *timedFabric {
-	f := newTimedFabric(8, 1, product(fault, slowWhen(0.5, crossesUplink, always)))
-	for _, round := range Rounds(8, 0) {
-		f.Bandwidth = append(f.Bandwidth, f.round(round, 0.1)...)
-	}
-	witnesses := [][2]int{{2, 6}, {3, 7}}
-	f.Bandwidth = append(f.Bandwidth, f.round(witnesses, 0.1)...)
-	together := f.share
-	f.share = fault
-	for _, pair := range witnesses {
-		f.Bandwidth = append(f.Bandwidth, f.round([][2]int{pair}, 0.1)...)
-	}
-	f.share = together
-	return f
+// twoLeaves is a fabric whose pairs across the leaves share uplinks, or else collide at random for as long as they are connected.
+type twoLeaves struct {
+	*timedFabric
+	place   []int
+	collide bool
+	seed    uint64
 }
 
-func TestLongRoundsBehindASharedUplink(t *testing.T) {
-	l := Limits{GBps: 40, BothGBps: 40}
-	r, done := behindUplink(product()).judgeLongRounds(t, 0, l)
-	if r.Sharing == nil || len(r.Good) != 8 || len(r.Findings()) != 1 || done != MinLongRounds {
-		t.Errorf("healthy: %v pass after %d long rounds: %+v", r.Good, done, r.Findings())
+func newTwoLeaves(seed uint64) *twoLeaves {
+	rng := rand.New(rand.NewPCG(seed, 12))
+	nodes := 8 + 2*rng.IntN(3)
+	return &twoLeaves{newTimedFabric(nodes, 1+rng.IntN(2), nil), rng.Perm(nodes), seed%2 == 1, seed}
+}
+
+func (f *twoLeaves) crosses(s Sample) bool { return f.place[s.A]%2 != f.place[s.B]%2 }
+
+func (f *twoLeaves) shareOfUplink(s Sample, _ float64) float64 {
+	if !f.crosses(s) {
+		return 1
 	}
-	for name, isSlow := range map[string]func(float64) bool{
-		"from 10 s on": after(10),
-		"at times":     func(now float64) bool { return math.Mod(now, 20) > 15 },
-	} {
-		r, _ := behindUplink(slowWhen(0.5, onNode1, isSlow)).judgeLongRounds(t, 0, l)
-		otherFails := slices.ContainsFunc(failedAlone(r), func(node string) bool { return node != "n1" })
-		if r.Sharing == nil || !r.IsUnsteady("n1") || otherFails {
-			t.Errorf("n1 is slow %s: %v pass: %+v", name, r.Good, r.Findings())
+	spines, ports := 1, float64(len(f.Nodes))/4
+	if f.collide {
+		spines, ports = len(f.Nodes)/2, 1
+	}
+	spine := func(x Sample) int {
+		return rand.New(rand.NewPCG(f.seed, uint64(f.connects<<16+min(x.A, x.B)<<4+x.Rail))).IntN(spines)
+	}
+	flows := sliceutil.Count(f.running, func(x Sample) bool { return x.Rail == s.Rail && f.crosses(x) && spine(x) == spine(s) })
+	return min(1, ports/float64(flows))
+}
+
+// judgeWith starts the clock of the fault after the survey.
+func (f *twoLeaves) judgeWith(t *testing.T, longRounds int, withFault func(Sample, float64) float64) *Report {
+	f.share = f.shareOfUplink
+	f.measureUsual(Rounds(len(f.Nodes), 0)...)
+	err := Survey(&f.Table, limitOf40(), func(round [][2]int, _ Direction) error {
+		f.measureUsual(round)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.repeatSlowTestsAlone()
+	f.now, f.share = 0, withFault
+	r, _ := f.search(t, Search{LongRounds: longRounds}, limitOf40())
+	return r
+}
+
+func (f *twoLeaves) repeatSlowTestsAlone() {
+	f.share = product()
+	f.repeatSlowTests(1)
+}
+
+func TestSharedLinksHoldNoNodeBack(t *testing.T) {
+	for seed := range seedsOf(40) {
+		f := newTwoLeaves(seed)
+		if r := f.judgeWith(t, RetestLongRounds, f.shareOfUplink); len(r.Good) != len(f.Nodes) {
+			t.Errorf("seed %d: %+v", seed, r.Findings())
 		}
 	}
 }
 
-// A shared uplink explains the dips of the usual rounds, in which the partners change, but not those of the long rounds.
-func TestFewDipsBehindASharedUplink(t *testing.T) {
-	inTwoLongRounds := func(now float64) bool { return now > 3.5 && now < 9.5 }
-	f := behindUplink(slowWhen(0.5, onNode1, inTwoLongRounds))
-	l := Limits{GBps: 40, BothGBps: 40}
-	if r := reportOf(t, &f.Table, l); r.LongRounds() != 0 || len(r.Notes) > 0 {
-		t.Errorf("the usual rounds ask for %d long rounds, with the notes %q", r.LongRounds(), r.Notes)
+func TestSharedLinksHideNoPort(t *testing.T) {
+	for name, isSlow := range map[string]func(float64) bool{"from 10 s on": after(10), "at times": spellsFrom(5)} {
+		for seed := range seedsOf(20) {
+			f := newTwoLeaves(seed)
+			r := f.judgeWith(t, 0, slowest(f.shareOfUplink, slowWhen(0.4, port{1, 0}.isEndOf, isSlow)))
+			if !slices.Equal(failedAlone(r), []string{"n1"}) || len(r.Good) != len(f.Nodes)-1 {
+				t.Errorf("slow %s, seed %d: %+v", name, seed, r.Findings())
+			}
+		}
 	}
-	if r, done := f.judgeLongRounds(t, 0, l); done != MaxLongRounds || len(r.Notes) != 1 {
-		t.Errorf("%d long rounds, with the notes %q", done, r.Notes)
+}
+
+func TestSharedLinksThatBecomeSlowDoNotPass(t *testing.T) {
+	for seed := range seedsOf(20) {
+		f := newTwoLeaves(seed)
+		r := f.judgeWith(t, 0, product(f.shareOfUplink, slowWhen(0.5, f.crosses, after(float64(2*seed)))))
+		if !r.Found() || failedAlone(r) != nil {
+			t.Errorf("seed %d: %+v", seed, r.Findings())
+		}
 	}
 }

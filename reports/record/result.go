@@ -49,6 +49,8 @@ type Result struct {
 	Split *Split `json:"split,omitempty"` // GlobalScope: how the ranks were cut into groups; absent: one group
 
 	LongRound bool       `json:"long_round,omitempty"` // PairScope: part of the search for unsteady ports
+	Series    int        `json:"series,omitempty"`     // long rounds with the same number kept their connections
+	Suspect   *Pair      `json:"suspect,omitempty"`    // a long round of a trial: the port of its A is the suspect
 	PairPorts *PairPorts `json:"pair_ports,omitempty"` // PairScope; absent before 0.9, and if only NCCL knows the ports
 
 	Layout string `json:"layout,omitempty"` // NCCL engine: Processes or Threads; see RankLayout

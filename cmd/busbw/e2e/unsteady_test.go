@@ -38,13 +38,13 @@ func (f *fabric) runWithSpells(t *testing.T, cmd *exec.Cmd, node int, share floa
 	}
 }
 
-// TestUnsteadyLink runs busbw pairs on real links, of which one has half its rate at times.
-// On idle cores, the usual rounds end before the first spell.
+// TestUnsteadyLink runs busbw pairs on real links with two leaves at 2:1, of which one has half its rate at times.
 func TestUnsteadyLink(t *testing.T) {
 	if *unsteadyRuns == 0 {
 		t.Skip("each run takes minutes; use -unsteady 3")
 	}
 	f := newFabric(t, append(slices.Repeat([]string{fmt.Sprint(linkRate, "mbit")}, linkNodes), ""))
+	f.splitLeaves(t, linkNodes/2, linkNodes/2*linkRate/2)
 	join := f.workers(t, 1)
 	for run := range *unsteadyRuns {
 		node := run % linkNodes
@@ -52,7 +52,7 @@ func TestUnsteadyLink(t *testing.T) {
 		if run%3 == 2 {
 			share, want = 1, nil
 		}
-		cmd, out, errs := clitest.Service(t, append([]string{"pairs", "--bytes", "256K", "--long-rounds", "48", "--format", "json"}, join...)...)
+		cmd, out, errs := clitest.Service(t, append([]string{"pairs", "--bytes", "1M", "--format", "json"}, join...)...)
 		f.inside(t, cmd, linkNodes)
 		began := time.Now()
 		status := clitest.ExitCode(f.runWithSpells(t, cmd, node, share, rand.New(rand.NewPCG(uint64(run), 1))))
@@ -70,8 +70,8 @@ func TestUnsteadyLink(t *testing.T) {
 		isNamed := false
 		for _, c := range report.Culprits {
 			isNamed = isNamed || c.Unsteady != nil && slices.Equal(c.Nodes, want)
-			if c.Verdict == record.Fail && !slices.Equal(c.Nodes, want) {
-				t.Errorf("run %d: %v fails", run, c.Nodes)
+			if !slices.Equal(c.Nodes, want) {
+				t.Errorf("run %d: %s for %v", run, c.Verdict, c.Nodes)
 			}
 		}
 		if want != nil && !isNamed {
