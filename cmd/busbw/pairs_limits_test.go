@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
+	"busbw/reports/record"
 )
 
 // The simulated ports reach 48.5 GB/s.
@@ -79,18 +80,24 @@ func TestAcceptanceStoresItsPairLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
-		name    string
-		min     float64
-		profile *profile.Profile
-		want    string
+		name          string
+		min, lineGbps float64
+		profile       *profile.Profile
+		want          string
 	}{
 		{name: "none", want: "UNKNOWN:"},
 		{name: "--min", min: 47, want: "PASS:"},
 		{name: "a profile", profile: strict, want: "FAIL:"},
+		{name: "the rate of the interfaces", lineGbps: 400, want: "PASS:"},
 	} {
 		o := measure.AcceptOptions{PairTests: defaultPairTests(), Profile: c.profile, Out: t.TempDir(), AdaptCommand: strings.Clone}
 		o.MinGBps, o.MinBothGBps = c.min, c.min
 		sim := &simcluster.Cluster{Nodes: 4, Ranks: 1}
+		if c.lineGbps > 0 {
+			sim.TopologyOf = func(host string) record.Topology {
+				return record.Topology{Node: host, DataInterface: "eth0", NICs: []record.NIC{{Name: "eth0", Up: new(true), Gbps: &c.lineGbps}}}
+			}
+		}
 		synctest.Test(t, func(t *testing.T) {
 			if _, err := measure.Accept(t.Context(), simulatedSetup(sim), o); err != nil {
 				t.Fatal(err)

@@ -105,6 +105,7 @@ func (a *acceptRun) newPairRun(path dataPath, file *resultFile) (*pairRun, error
 		return nil, err
 	}
 	stored = cmp.Or(stored, &record.PairLimits{})
+	stored.LineGBps = a.interfaceGBps()
 	p := &pairRun{launcher: a.launcher, opts: a.opts.PairTests, req: a.req, file: file, limits: a.pairLimits, unstored: stored}
 	p.opts.Engine = record.NativeEngine
 	switch path {

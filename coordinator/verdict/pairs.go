@@ -68,9 +68,9 @@ func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTa
 	stored := storedPairRecords(records)
 	l, notes := own.limitsOf(stored.results)
 	if l.GBps == 0 && l.BothGBps == 0 {
-		ratio := l.Oversubscription
+		ratio, line := l.Oversubscription, l.LineGBps
 		l = t.Limit
-		l.Oversubscription = ratio
+		l.Oversubscription, l.LineGBps = ratio, line
 	}
 	var note string
 	if !t.GPUs {

@@ -22,17 +22,20 @@ func (f *PairJudge) limitsOf(results []record.Result) (l pairs.Limits, notes []s
 			}
 		}
 	}
+	var lineGBps float64
 	for i := range results {
 		if r := &results[i]; r.PairLimits != nil && latest != nil && r.Run == latest.Run {
 			f.Rounds = r.PairLimits.Rounds
 			if f.Profile == nil {
-				notes = f.restoreLimits(r.PairLimits)
+				notes, lineGBps = f.restoreLimits(r.PairLimits), r.PairLimits.LineGBps
 			}
 		}
 	}
 	f.Profile = f.Profile.For(profile.FoundInResults(results))
 	kind := pairs.KindOf(results)
-	return f.Limits(f.Profile, kind.Link, kind.Memory), notes
+	l = f.Limits(f.Profile, kind.Link, kind.Memory)
+	l.LineGBps = lineGBps
+	return l, notes
 }
 
 // restoreLimits sets the limits that no flag has set.

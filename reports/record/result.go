@@ -115,7 +115,7 @@ type Result struct {
 	Network    Network           `json:"network,omitzero"`       // of most nodes; only in an acceptance, or with a profile
 	NICSlots   []NICSlot         `json:"nic_slots,omitempty"`    // beside Network, if the NICs of a node are in unequal slots
 	Minimum    float64           `json:"min_gb_per_s,omitempty"` // --min of the run
-	PairLimits *PairLimits       `json:"pair_limits,omitempty"`  // only in the first record of busbw pairs
+	PairLimits *PairLimits       `json:"pair_limits,omitempty"`  // only in the first record of a pair test
 	Incident   *Incident         `json:"incident,omitempty"`     // present if the record is not a measurement
 	Source     string            `json:"source"`                 // "busbw VERSION"
 	Error      string            `json:"error,omitempty"`        // why this size has no result
@@ -137,13 +137,14 @@ type PairPorts struct {
 	Lacking []string `json:"lacking,omitempty"`
 }
 
-// PairLimits are the limits that busbw pairs was given.
+// PairLimits are the limits that busbw pairs or busbw accept was given.
 type PairLimits struct {
 	GBps             float64 `json:"min_gb_per_s,omitempty"`         // --min
 	BothGBps         float64 `json:"min_both_gb_per_s,omitempty"`    // --min-both
 	Oversubscription float64 `json:"max_oversubscription,omitempty"` // --max-oversubscription
 	Profile          string  `json:"profile,omitempty"`              // the YAML of --profile, whose file may change
 	Rounds           int     `json:"rounds,omitempty"`               // --rounds
+	LineGBps         float64 `json:"line_gb_per_s,omitempty"`        // of the data interfaces in an acceptance
 }
 
 // Straggler is the outcome of the short pair test before a run.
