@@ -176,7 +176,8 @@ func (s *sweep) noteMissingPlugin(ctx context.Context) {
 func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped bool, err error) {
 	why, silent := s.missingPlugin(ctx)
 	if silent != "" {
-		return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with %s", silent, ResumeSweepCommand(s.Dir)))
+		return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with %s",
+			silent, ResumeSweepCommand(s.Dir)))
 	}
 	if why != "" {
 		return true, atomicfile.Replace(path, atomicfile.Text(why))
