@@ -193,6 +193,7 @@ func (im *importer) show(files []string, output string) error {
 	} else if !limits.JudgedAny() {
 		verdict.AdviseLargerSizes(&end, loaded.Results)
 	}
+	verdict.AdvisePlan(&end, loaded.Results, files)
 	im.unlisted.addNote(&end)
 	attached := conclusion.Attachments{Findings: attachedLimits(limits, format)}
 	isReport := render.ShowsAttachments(format) && !isTerminalFormat(format)

@@ -80,6 +80,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	all, around := loaded.Results, loaded.Attachments
 	limits := verdict.ByProfile(profile, all)
 	c, shown, changes := verdict.OfFiles(files, loaded, limits)
+	verdict.AdvisePlan(&c, all, files)
 	if format != fmtutil.HTMLFormat && format != fmtutil.MarkdownFormat {
 		shown = around
 	}

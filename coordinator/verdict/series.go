@@ -51,7 +51,7 @@ func likeArgument(files []string) string {
 
 // sizeFlags returns the flags for the sizes of results, or "" if those are many and irregular.
 func sizeFlags(results []record.Result) string {
-	sizes := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) int64 { return r.RequestedBytes() }))
+	sizes := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) int64 { return r.NominalBytes() }))
 	slices.Sort(sizes)
 	words := sliceutil.Map(sizes, func(bytes int64) string {
 		return strings.ReplaceAll(strings.TrimRight(textfmt.Size(bytes), "iB"), " ", "")

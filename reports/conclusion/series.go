@@ -160,11 +160,11 @@ const dipShare = 0.9
 func notableCounts(points []seriesPoint) []countRuns {
 	byCount := func(a, b seriesPoint) int { return cmp.Or(a.Nodes-b.Nodes, a.TotalRanks()-b.TotalRanks()) }
 	points = slices.SortedStableFunc(slices.Values(points), func(a, b seriesPoint) int {
-		return cmp.Or(byCount(a, b), cmp.Compare(b.RequestedBytes(), a.RequestedBytes()), cmp.Compare(b.Stats.Median, a.Stats.Median))
+		return cmp.Or(byCount(a, b), cmp.Compare(b.NominalBytes(), a.NominalBytes()), cmp.Compare(b.Stats.Median, a.Stats.Median))
 	})
 	var counts []countRuns
 	for _, all := range sliceutil.Runs(points, func(a, b seriesPoint) bool { return byCount(a, b) == 0 }) {
-		largest := sliceutil.Filter(all, func(p seriesPoint) bool { return p.RequestedBytes() == all[0].RequestedBytes() })
+		largest := sliceutil.Filter(all, func(p seriesPoint) bool { return p.NominalBytes() == all[0].NominalBytes() })
 		runs := sliceutil.GroupBy(largest, func(p seriesPoint) string { return p.Run }) // on one node, intra and global are the same
 		counts = append(counts, sliceutil.Map(runs, func(run []seriesPoint) seriesPoint { return run[0] }))
 	}
@@ -189,7 +189,7 @@ func countSpeeds(counts []countRuns, omitRanks bool) string {
 			prefix := commonPrefix(sliceutil.Map(runs, func(p seriesPoint) string { return p.Run }))
 			words = []string{runRange(m, runs[len(runs)-1].Measurement, len(runs), prefix)}
 		}
-		if m.RequestedBytes() != counts[0][0].RequestedBytes() {
+		if m.NominalBytes() != counts[0][0].NominalBytes() {
 			words = append(words, "at", m.SizeText())
 		}
 		words = append(words, onNodes(m.Nodes))

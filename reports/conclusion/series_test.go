@@ -85,3 +85,13 @@ func TestFindingsOfASeriesBelongToTheirCount(t *testing.T) {
 		t.Errorf("validation: %s", c.Data)
 	}
 }
+
+func TestEachCountKeepsItsMeasuredLimit(t *testing.T) {
+	results := seriesAt(300, 50)
+	for i, gbps := range []float64{400, 200} {
+		results[i].Limit = &record.Limit{Name: "memory bandwidth", How: "measured: copy", GBps: gbps, Rate: gbps}
+	}
+	if c := Summarize(results); !results[0].Limit.Measured() || !strings.HasSuffix(numbersIn(c.Limit), " 25") {
+		t.Errorf("limit: %s; want 25 %% of 200 GB/s", c.Limit)
+	}
+}
