@@ -47,7 +47,6 @@ func (f *runFlags) newCommand() *cobra.Command {
   salloc -N 2 --exclusive --mem=0 --gpus-per-node=8 \
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
-  busbw run --ssh 'gpu-[01-16]' --scope intra,cross
   busbw run --ssh 'gpu-[01-16]' --engine nccl --nodes 1,2,4,8,16 -e 4G
   busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h`,
 		Args: noArgs,
