@@ -31,7 +31,8 @@ type Pair struct {
 	source         []byte  // part of data; nil for GPU memory
 	target         []byte
 	inbox          []command
-	filledQPs      int // see FilledQPs
+	filledQPs      int        // see FilledQPs
+	preemption     Preemption // of the last round
 
 	idleSince time.Time     // zero just after a completion
 	timeout   time.Duration // limit on the idle time

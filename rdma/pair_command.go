@@ -96,8 +96,8 @@ func (t Test) check(room int) error {
 type command struct {
 	kind commandKind
 	test Test
-	took time.Duration // commandDone: how long the passive side's own messages took
-	key  uint32        // commandTest, commandReady: rkey of the sender's ordered target, or 0
+	sent sendTime // commandDone: how long the passive side's own messages took
+	key  uint32   // commandTest, commandReady: rkey of the sender's ordered target, or 0
 }
 
 type commandKind uint8
@@ -109,7 +109,7 @@ const (
 	commandEnd                          // no more tests
 )
 
-const commandSize = 32
+const commandSize = 40
 
 func (o command) encode(b []byte) {
 	le := binary.LittleEndian
@@ -125,7 +125,8 @@ func (o command) encode(b []byte) {
 	le.PutUint32(b[4:], o.key)
 	le.PutUint64(b[8:], uint64(o.test.Size))
 	le.PutUint64(b[16:], uint64(o.test.Count))
-	le.PutUint64(b[24:], uint64(o.took))
+	le.PutUint64(b[24:], uint64(o.sent.took))
+	le.PutUint64(b[32:], uint64(o.sent.unseen))
 }
 
 // parseCommand decodes and validates a command. room is the largest message that this side accepts.
@@ -138,8 +139,8 @@ func parseCommand(b []byte, room int) (command, error) {
 	if size > 1<<40 || count > maxCount || took > uint64(time.Hour*24) {
 		return command{}, fmt.Errorf("the peer's command is out of range: size %d, count %d, time %d ns", size, count, took)
 	}
-	o := command{commandKind(b[0]), Test{Verb(b[1]), b[2]&1 != 0, b[2]&2 != 0, int(size), int(count)}, time.Duration(took),
-		le.Uint32(b[4:])}
+	sent := sendTime{took: time.Duration(took), unseen: time.Duration(min(le.Uint64(b[32:]), took))}
+	o := command{commandKind(b[0]), Test{Verb(b[1]), b[2]&1 != 0, b[2]&2 != 0, int(size), int(count)}, sent, le.Uint32(b[4:])}
 	if o.kind == commandTest {
 		if err := o.test.check(room); err != nil {
 			return command{}, fmt.Errorf("the peer requests %w", err)

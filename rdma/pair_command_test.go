@@ -8,8 +8,8 @@ import (
 func TestCommand(t *testing.T) {
 	b := make([]byte, commandSize)
 	for _, o := range []command{
-		{commandTest, Test{Write, false, true, 65536, 1000}, 0, 0x8001}, {commandTest, Test{SendRecv, true, false, 1, 1}, 0, 0},
-		{kind: commandReady}, {kind: commandDone, took: 3 * time.Second}, {kind: commandEnd},
+		{commandTest, Test{Write, false, true, 65536, 1000}, sendTime{}, 0x8001}, {commandTest, Test{SendRecv, true, false, 1, 1}, sendTime{}, 0},
+		{kind: commandReady}, {kind: commandDone, sent: sendTime{took: 3 * time.Second, unseen: time.Second}}, {kind: commandEnd},
 	} {
 		o.encode(b)
 		if got, err := parseCommand(b, 65536); err != nil || got != o {
@@ -36,7 +36,7 @@ func TestCommand(t *testing.T) {
 
 func FuzzParseCommand(f *testing.F) {
 	b := make([]byte, commandSize)
-	command{commandTest, Test{Write, false, true, 65536, 1000}, 0, 0x8001}.encode(b)
+	command{commandTest, Test{Write, false, true, 65536, 1000}, sendTime{}, 0x8001}.encode(b)
 	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		o, err := parseCommand(b, 4096)

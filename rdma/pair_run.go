@@ -7,6 +7,7 @@ import "C"
 
 import (
 	"fmt"
+	"runtime"
 	"syscall"
 	"time"
 	"unsafe"
@@ -49,7 +50,7 @@ func (p *Pair) Run(t Test) ([]float64, error) {
 		_, err = p.recvCommand(commandDone, commandDone)
 		return times, err
 	}
-	took, err := p.stream(t, true)
+	own, err := p.stream(t, true)
 	if err != nil {
 		return nil, err
 	}
@@ -60,8 +61,12 @@ func (p *Pair) Run(t Test) ([]float64, error) {
 	if err != nil {
 		return nil, err
 	}
-	return []float64{max(took, o.took).Seconds() / float64(t.Count)}, nil
+	p.preemption = preemptionOf(own, o.sent, t.Count)
+	return []float64{max(own.took, o.sent.took).Seconds() / float64(t.Count)}, nil
 }
+
+// Preemption describes the last round of a bandwidth test.
+func (p *Pair) Preemption() Preemption { return p.preemption }
 
 // End makes the other end's Serve return.
 func (p *Pair) End() error {
@@ -99,18 +104,18 @@ func (p *Pair) Serve() error {
 		if err := p.sendCommand(command{kind: commandReady, key: key}); err != nil {
 			return err
 		}
-		var took time.Duration
+		var sent sendTime
 		switch {
 		case t.Latency && t.Verb == Read: // the device serves reads by itself
 		case t.Latency:
 			_, err = p.pingpong(t, false)
 		default:
-			took, err = p.stream(t, t.Bidirectional)
+			sent, err = p.stream(t, t.Bidirectional)
 		}
 		if err != nil {
 			return err
 		}
-		if err := p.sendCommand(command{kind: commandDone, took: took}); err != nil {
+		if err := p.sendCommand(command{kind: commandDone, sent: sent}); err != nil {
 			return err
 		}
 	}
@@ -217,9 +222,9 @@ func (p *Pair) messagesPerCompletion(t Test) int {
 
 // stream runs one round of a bandwidth test. If send is set, it keeps the send queues full. It also consumes the
 // receives that prepare posted. It returns the time from the first post to the last send completion.
-func (p *Pair) stream(t Test, send bool) (time.Duration, error) {
+func (p *Pair) stream(t Test, send bool) (sendTime, error) {
 	if !send && t.Verb != SendRecv {
-		return 0, nil // the device serves reads and writes by itself
+		return sendTime{}, nil // the device serves reads and writes by itself
 	}
 	n := p.cfg.QPs
 	s := (*C.struct_rv_stream)(C.calloc(1, C.sizeof_struct_rv_stream)) // C memory, because it holds C pointers between calls
@@ -246,7 +251,9 @@ func (p *Pair) stream(t Test, send bool) (time.Duration, error) {
 	}
 	p.idleSince = time.Time{}
 	p.setTimeout(p.messagesPerCompletion(t), t)
-	s.start = C.rv_now()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	C.rv_stream_start(s)
 	for seen := s.seen; ; seen = s.seen {
 		r := C.rv_stream(s, C.long(linkTestPoll))
 		if s.seen != seen {
@@ -259,21 +266,25 @@ func (p *Pair) stream(t Test, send bool) (time.Duration, error) {
 				x.posted, x.done, x.recvsPosted, x.received = uint64(l.posted), uint64(l.done), x.recvsTotal, x.recvsTotal
 			}
 			if !send {
-				return 0, nil
+				return sendTime{}, nil
 			}
-			return time.Duration(s.took), nil
+			sent := sendTime{took: time.Duration(s.took)}
+			if p.dev.Rail.HCA.PCI != "" { // on Soft-RoCE, it is the device that preempts the thread
+				sent.unseen = time.Duration(s.absence.unseen)
+			}
+			return sent, nil
 		case r == 0:
 			if _, err := p.checkIdle(); err != nil {
-				return 0, err
+				return sendTime{}, err
 			}
 		case r == -1: // a failed completion, or one of the command queue pair
 			if err := p.handleCompletion(&s.wc[s.at-1]); err != nil {
-				return 0, err
+				return sendTime{}, err
 			}
 		case r == -2:
-			return 0, p.peerError(fmt.Errorf("%s: cannot poll the completion queue", p.dev.Rail))
+			return sendTime{}, p.peerError(fmt.Errorf("%s: cannot poll the completion queue", p.dev.Rail))
 		default:
-			return 0, p.peerError(fmt.Errorf("cannot post a message: %w", syscall.Errno(-1000-r)))
+			return sendTime{}, p.peerError(fmt.Errorf("cannot post a message: %w", syscall.Errno(-1000-r)))
 		}
 	}
 }

@@ -58,6 +58,7 @@ func (p *Pair) Hello() []byte                        { return nil }
 func (p *Pair) Connect([]byte) error                 { return Available() }
 func (p *Pair) Attributes() ([]Attributes, error)    { return nil, Available() }
 func (p *Pair) Run(Test) ([]float64, error)          { return nil, Available() }
+func (p *Pair) Preemption() Preemption               { return Preemption{} }
 func (p *Pair) Serve() error                         { return Available() }
 func (p *Pair) End() error                           { return Available() }
 func (p *Pair) Close() error                         { return nil }

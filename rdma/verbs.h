@@ -188,6 +188,15 @@ struct rv_lane {
   uint32_t recv_len, recv_key;
   uint64_t recv_id, recv_addr; // all receives share one buffer
 };
+// What the scheduler has done to the thread of a round. All times are in ns.
+struct rv_absence {
+  uint64_t checked;      // when the thread last read the clock
+  uint64_t off_cpu;      // the clock less the thread's CPU time, after its last context switch
+  long preempted, slept; // its context switches until then
+  int waited;            // it has polled in vain, so the device works without it
+  uint64_t open, posted; // time preempted whose effect is not known yet, and the sends posted before it
+  uint64_t unseen;       // time preempted after which no send was in flight
+};
 // The state of a round of a bandwidth test. The loop runs in C, because returning to Go for each
 // completion would distort the measurement with few CPUs or short messages.
 struct rv_stream {
@@ -198,7 +207,10 @@ struct rv_stream {
   uint64_t seen;                  // completions
   int n, at;                      // completions in wc, and the index of the next to process
   struct rv_wc wc[32];
+  struct rv_absence absence;
 };
+// Starts the clock of a round. The same thread must call rv_stream.
+void rv_stream_start(struct rv_stream *s);
 // Returns 1 when done, 0 after ns nanoseconds, -1 if wc[at - 1] has an error or belongs to another
 // queue pair, -2 if polling fails, and -1000 - errno if a post fails.
 int rv_stream(struct rv_stream *s, long ns);

@@ -45,6 +45,7 @@ type DeviceTest struct {
 	Notes    []string  `json:"notes,omitempty"`
 	Error    string    `json:"error,omitempty"` // why the test failed or could not run
 	Wrong    *int64    `json:"wrong,omitempty"` // bytes; nil if the data was not validated
+	Busy     bool      `json:"busy,omitempty"`  // there are no times, because preemption has spoiled too many rounds
 
 	Devices  []record.Device `json:"devices,omitempty"`   // see record.Result; earlier releases send none
 	SlotGbps float64         `json:"slot_gbps,omitempty"` // see record.DeviceSlotGbps

@@ -93,4 +93,12 @@ type StreamOutcome struct {
 	Error   string    `json:"error,omitempty"`  // why its stream in GPU memory failed
 	// Unanswered is true if Error only says that the peer did not answer.
 	Unanswered bool `json:"unanswered,omitempty"`
+	// Busy is set in place of the times if preemption has spoiled too many rounds.
+	Busy BusyEnds `json:"busy,omitzero"`
+}
+
+// BusyEnds names the ends of a stream whose CPUs were too busy to time it.
+type BusyEnds struct {
+	Client bool `json:"client,omitempty"`
+	Server bool `json:"server,omitempty"`
 }

@@ -154,7 +154,7 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 				t.Error = err.Error()
 				return
 			}
-			t.Seconds, t.Warmup = times.Seconds, times.Warmup
+			t.Seconds, t.Warmup, t.Busy = times.Seconds, times.Warmup, len(times.Seconds) == 0
 		})
 		return t, t.Error == ""
 	}
@@ -219,7 +219,7 @@ func (r *runner) timeLoopback(d *rdma.Device, b launch.DevicesBody, qps int, mem
 	}
 	served := make(chan error, 1)
 	go func() { served <- ends[1].Serve() }()
-	times, err = timePair(ends[0], rdma.Test{Verb: rdma.Write, Size: b.Bytes}, 0, b.Seconds)
+	times, err = timeUnspoiled(ends[0], rdma.Test{Verb: rdma.Write, Size: b.Bytes}, b.Seconds)
 	if err == nil {
 		err = ends[0].End()
 	}

@@ -117,16 +117,15 @@ type pairRunner interface {
 	Run(rdma.Test) ([]float64, error)
 }
 
-// timePair warms up until two rounds agree, for at most three rounds, and then runs rounds for the given time. It
-// keeps a uniform random sample of at most maxPairSamples times.
-func timePair(p pairRunner, t rdma.Test, count int, seconds float64) (out launch.PairTimes, err error) {
+// warmUpPair runs until two rounds agree, for at most three rounds. It sets the test's messages per round: count, unless that is 0.
+func warmUpPair(p pairRunner, t *rdma.Test, count int, seconds float64) (out launch.PairTimes, err error) {
 	t.Count = count
 	if count == 0 {
 		t.Count = 8
 	}
 	last := 0.0
 	for range 3 {
-		times, err := p.Run(t)
+		times, err := p.Run(*t)
 		if err != nil {
 			return out, err
 		}
@@ -138,12 +137,24 @@ func timePair(p pairRunner, t rdma.Test, count int, seconds float64) (out launch
 			break
 		}
 		if count == 0 {
-			t.Count = messagesPerRound(t, per, roundSeconds(seconds))
+			t.Count = messagesPerRound(*t, per, roundSeconds(seconds))
 		}
 	}
-	// Reaching minPairRounds may take up to ten times the requested duration.
-	end, late := time.Now().Add(toDuration(seconds)), time.Now().Add(toDuration(10*seconds+1))
-	for rounds := 0; time.Now().Before(end) || rounds < minPairRounds && time.Now().Before(late); rounds++ {
+	return out, nil
+}
+
+// needsRound reports whether a test of the given seconds goes on. Reaching minPairRounds may take up to ten times as long.
+func needsRound(rounds int, spent time.Duration, seconds float64) bool {
+	return spent < toDuration(seconds) || rounds < minPairRounds && spent < toDuration(10*seconds+1)
+}
+
+// timePair warms up, and then runs rounds for the given time. It keeps a uniform random sample of at most maxPairSamples times.
+func timePair(p pairRunner, t rdma.Test, count int, seconds float64) (launch.PairTimes, error) {
+	out, err := warmUpPair(p, &t, count, seconds)
+	if err != nil {
+		return out, err
+	}
+	for rounds, began := 0, time.Now(); needsRound(rounds, time.Since(began), seconds); rounds++ {
 		times, err := p.Run(t)
 		if err != nil {
 			return out, err

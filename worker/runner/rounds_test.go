@@ -17,6 +17,8 @@ type scriptedPair struct {
 	after   func(rounds int)
 }
 
+func (*scriptedPair) Preemption() rdma.Preemption { return rdma.Preemption{} }
+
 func (p *scriptedPair) Run(t rdma.Test) ([]float64, error) {
 	p.counts = append(p.counts, t.Count)
 	if p.after != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -27,6 +28,8 @@ type streamRun struct {
 	total    float64   // seconds of the timed rounds
 	messages int       // in the timed rounds
 	warmup   int
+	spoiled  spoiledRounds
+	isBusy   bool // too few rounds were not spoiled
 	err      error
 }
 
@@ -50,30 +53,39 @@ func streamCount(count int, per float64, length time.Duration) int {
 }
 
 // send streams rounds of writes until it is told to stop. now is the clock.
-func (s *streamRun) send(p pairRunner, now func() time.Duration) error {
+func (s *streamRun) send(p streamer, now func() time.Duration) error {
 	t := s.test
 	t.Count = 1
 	var warm, timed bool
 	var spent time.Duration
+	per := math.Inf(1) // seconds of a message
 	for !s.stopping.Load() {
 		counts, began := s.timing.Load() && !timed, now()
 		times, err := p.Run(t)
 		if err != nil {
 			return err
 		}
+		preemption := p.Preemption()
 		switch {
+		case counts && preemption.Spoils():
+			s.spoiled.add(preemption, t.Count, now()-began)
+			timed = s.spoiled.areTooMany(s.length)
+			s.isBusy = timed && !s.hasMinimum(spent)
 		case counts:
 			s.seconds = append(s.seconds, times[0])
 			s.total, s.messages = s.total+times[0]*float64(t.Count), s.messages+t.Count
 			spent += now() - began
 			timed = s.isEnough(spent)
-			if timed {
-				close(s.timed)
-			}
 		case !timed:
 			s.warmup += t.Count
 		}
-		next := streamCount(t.Count, times[0], s.length)
+		if counts && timed {
+			close(s.timed)
+		}
+		if !preemption.Spoils() || times[0] < per {
+			per = times[0]
+		}
+		next := streamCount(t.Count, per, s.length) + s.spoiled.extraMessages(per)
 		if !warm && next < maxGrowth*t.Count {
 			warm = true
 			close(s.warm)
@@ -83,18 +95,29 @@ func (s *streamRun) send(p pairRunner, now func() time.Duration) error {
 	return nil
 }
 
+// hasMinimum reports whether the timed rounds give a result.
+func (s *streamRun) hasMinimum(spent time.Duration) bool {
+	return len(s.seconds) >= minStreamRounds && spent >= s.length
+}
+
 // isEnough reports whether the timed rounds suffice. Noisy ones may take four times as long as requested.
 func (s *streamRun) isEnough(spent time.Duration) bool {
 	n := len(s.seconds)
-	if n < minStreamRounds || spent < s.length {
+	if !s.hasMinimum(spent) {
 		return false
 	}
 	return n >= maxStreamRounds || spent >= 4*s.length || n >= minPairRounds && !stats.IsNoisy(s.seconds)
 }
 
 // outcome returns the times of a client. A stall lengthens only one round, so only the mean shows it.
+// A stall that the thread has seen counts even if its round was spoiled later.
 func (s *streamRun) outcome() launch.StreamOutcome {
-	return launch.StreamOutcome{Median: stats.Median(s.seconds), Mean: s.total / float64(s.messages), Seconds: s.seconds, Warmup: s.warmup}
+	if s.isBusy {
+		return launch.StreamOutcome{Busy: s.spoiled.busyEnds()}
+	}
+	seconds, messages := s.spoiled.atBest(slices.Min(s.seconds))
+	mean := max(s.total/float64(s.messages), (s.total+seconds)/float64(s.messages+messages))
+	return launch.StreamOutcome{Median: stats.Median(s.seconds), Mean: mean, Seconds: s.seconds, Warmup: s.warmup}
 }
 
 // runStream is the rank's part in a bandwidth test.
@@ -198,7 +221,7 @@ func (r *runner) stopStreams(ctx context.Context) (any, error) {
 		case !run.client:
 		case run.err != nil:
 			out.Error = causeOf(run.err)
-		case len(run.seconds) > 0:
+		case len(run.seconds) > 0 || run.isBusy:
 			*out = run.outcome()
 		}
 	}

@@ -32,6 +32,8 @@ func isClosed(c chan struct{}) bool {
 	}
 }
 
+func (*clockedPair) Preemption() rdma.Preemption { return rdma.Preemption{} }
+
 func (p *clockedPair) Run(t rdma.Test) ([]float64, error) {
 	p.run.timing.Store(isClosed(p.run.warm))
 	if isClosed(p.run.timed) {
