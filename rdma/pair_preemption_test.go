@@ -22,7 +22,7 @@ func TestOnlyPreemptionBesideAnIdlePortIsUnseen(t *testing.T) {
 		"16 poll preempted 5500 4000": {10000, 0},    // back in time
 		"2 poll preempted 2500 4000":  {12500, 4000}, // the send queue ran empty
 		"6 poll preempted 2500 4000":  {10000, 0},
-		"2 post preempted 2500 4000":  {13000, 0},
+		"2 post preempted 2500 4000":  {12000, 0},
 		"16 poll asleep 8500 4000":    {12500, 0},
 		"16 poll working 8500 4000":   {12500, 0},
 		"16 poll stolen 8500 4000":    {12500, 0},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -39,9 +40,10 @@ func (in *Input) decide(r *Report, faults []*fault) {
 	c, ofAll := in.takeCensus(r), r.untestedOnAll(faults)
 	own := c.ownFaults(faults)
 	r.shared = *c.shared
+	busy := conclusion.BusyCPUsInLoopbacks(in.Results)
 	for i := range r.Nodes {
 		n := &r.Nodes[i]
-		u := cmp.Or(in.untested(n.Node, r.fit[n.Node]), in.untestedGPU(n))
+		u := cmp.Or(in.untested(n.Node, r.fit[n.Node]), in.untestedGPU(n), untimedLoopback(busy, n.Node))
 		if !u.Skipped {
 			u = cmp.Or(ofAll, u)
 		}
@@ -98,6 +100,14 @@ func (in *Input) untested(node string, f fit) Untested {
 		return Untested{Test: "profile", Why: "it is for another type of node", Remedy: "accept this node with its own profile"}
 	}
 	return Untested{}
+}
+
+// untimedLoopback returns the test that a node lacks if it is among the busy ones.
+func untimedLoopback(busy conclusion.BusyCPUs, node string) Untested {
+	if !busy.HoldsBack(node) {
+		return Untested{}
+	}
+	return Untested{Test: DeviceStage, Why: busy.String(), Remedy: conclusion.BusyCPURemedy}
 }
 
 // untestedGPU returns the GPU of a node that CUDA has left out, if there is one. The tests have run on its other GPUs.

@@ -227,7 +227,9 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f r
 	}
 	if v == 0 {
 		f.Verdict, f.Got, f.Want, f.Evidence = record.Unknown, cmp.Or(r.Error, "no timing"), "a measurement", nil
-		if len(peers.gbps) > 0 {
+		if r.WasCPUBusy() {
+			f.Remedy = conclusion.BusyCPURemedy
+		} else if len(peers.gbps) > 0 {
 			f.Verdict = record.Fail
 			f.Want = fmt.Sprintf("a successful transfer, as on %d of %d such devices", len(peers.gbps), peers.total)
 			f.Remedy = "check the device, its driver and its slot (busbw check); this test stays within the node"

@@ -317,6 +317,10 @@ func PairFindings(nodes []string, r *pairs.Report) (out []record.Finding) {
 		out = append(out, record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: n,
 			Subject: "all its pairs", Got: "no measurement", Remedy: "measure it again"})
 	}
+	for _, n := range r.Busy.Unverified {
+		out = append(out, record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: n,
+			Subject: "bandwidth to other nodes", Got: r.Busy.String(), Remedy: conclusion.BusyCPURemedy})
+	}
 	for _, n := range r.Good {
 		f := record.Finding{ID: findingid.Pairs, Verdict: record.Pass, Node: n, Subject: "all rails, with every partner"}
 		if len(r.Levels) > 0 {
@@ -342,7 +346,7 @@ func (in *Input) validationFindings() (out []record.Finding) {
 		case isWrongCopy(r): // see deviceFinding
 		case r.HasWrongData():
 			out = append(out, wrongDataFindings(r, what)...)
-		case r.Error != "" && len(r.PortFaults) == 0: // see gpuMemoryFindings
+		case r.Error != "" && len(r.PortFaults) == 0 && !r.WasCPUBusy(): // see gpuMemoryFindings and PairFindings
 			out = append(out, record.Finding{ID: findingid.Collective, Verdict: record.Unknown, Subject: what,
 				Got: r.Error, Want: "a measurement"})
 		}

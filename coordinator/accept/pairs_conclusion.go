@@ -241,6 +241,9 @@ func (in *Input) baseConclusion(v record.Verdict) conclusion.Conclusion {
 // followUp returns what resolves an inconclusive test: limits if there are too few nodes to compare, otherwise a longer test.
 // No command is printed that needs a value from the user.
 func (in *Input) followUp(verb string) advice {
+	if in.Pairs != nil && len(in.Pairs.Busy.Nodes) > 0 {
+		return advice{remedy: conclusion.BusyCPURemedy, command: in.command(verb)}
+	}
 	areTooFew := in.Pairs != nil && in.Pairs.Doubt != "" &&
 		slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.TooFewNodes() })
 	if !areTooFew {

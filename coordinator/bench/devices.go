@@ -88,6 +88,9 @@ func (b *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.
 			}
 		}
 	}
+	if t.Busy {
+		markBusy(&r, []int{0})
+	}
 	if r.Error == "" && len(r.Seconds) == 0 {
 		r.Error = "the node returned no timing"
 	}

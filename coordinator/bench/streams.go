@@ -36,7 +36,7 @@ func (t *PairTester) local(rail int) int {
 }
 
 // measureStreams runs a pair case as ib_write_bw or ib_write_lat would. Pairs that cannot use GPU memory get a record
-// of their own, which is the last.
+// of their own, which is the last. So do those whose CPUs were too busy, before it.
 func (t *PairTester) measureStreams(ctx context.Context, c Case, inGPU bool) ([]record.Result, error) {
 	begun := time.Now().UTC()
 	if err := t.openEnds(ctx, c, inGPU); err != nil {
@@ -64,6 +64,9 @@ func (t *PairTester) measureStreams(ctx context.Context, c Case, inGPU bool) ([]
 		res.Groups, res.Ended = len(res.Pairs), time.Now().UTC()
 		if res.Groups > 0 {
 			results = append(results, res)
+		}
+		if len(res.BusyNodes) > 0 {
+			results = append(results, t.busyResult(c, res))
 		}
 	}
 	if !latency && slices.ContainsFunc(c.pairs, t.isFaulty) {
@@ -237,6 +240,10 @@ func (t *PairTester) runStreams(ctx context.Context, c Case, pairs []record.Pair
 			}
 		}
 		if t.isFaulty(p) {
+			continue
+		}
+		if busy := times[client].Ends[local].Busy; busy.Client || busy.Server {
+			addBusyNodes(res, busy, client, server)
 			continue
 		}
 		if err := t.addPair(res, p, client, times[client].Ends[local]); err != nil {

@@ -133,6 +133,7 @@ func (l *Log) Add(key string, r record.Result) {
 	l.Shared = l.Shared || r.OneMachine
 	wrong := r.HasWrongData()
 	switch {
+	case r.WasCPUBusy() && !wrong: // its ports only lack this round
 	case r.Error != "":
 		l.fail(Failure{At: r.Time, What: r.Error, round: len(l.at) - 1, Kind: r.ErrorKind})
 	case wrong:

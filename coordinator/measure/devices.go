@@ -108,10 +108,13 @@ func keepFaster(all, again []record.Result, slow []int) (steady bool) {
 	steady = true
 	for i := range all {
 		r := later[key(&all[i])]
-		if r != nil && (r.HasWrongData() || r.Error != "" && all[i].Error == "") {
+		if r == nil || r.WasCPUBusy() {
+			continue
+		}
+		if all[i].WasCPUBusy() || r.HasWrongData() || r.Error != "" && all[i].Error == "" {
 			all[i] = *r
 		}
-		isRepeat := r != nil && r.Error == "" && r.Bytes == all[i].Bytes
+		isRepeat := r.Error == "" && r.Bytes == all[i].Bytes
 		if !isRepeat || len(r.Seconds) == 0 || len(all[i].Seconds) == 0 {
 			continue
 		}

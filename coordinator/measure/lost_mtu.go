@@ -175,7 +175,7 @@ func measureAll(ctx context.Context, tester *bench.PairTester, cases []bench.Cas
 		if err != nil {
 			return err
 		}
-		if i := slices.IndexFunc(results, func(r record.Result) bool { return r.Error != "" }); i >= 0 {
+		if i := slices.IndexFunc(results, func(r record.Result) bool { return r.Error != "" && !r.WasCPUBusy() }); i >= 0 {
 			return errors.New(results[i].Error)
 		}
 	}

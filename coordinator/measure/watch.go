@@ -127,9 +127,10 @@ type watcher struct {
 	turns          *drift.Turns
 	lastState      map[string]*launch.NodeState // by worker ID
 	reportedTooFew bool                         // "too few idle nodes" was printed
-	warnedOfMemory bool                         // a fallback to host memory was printed
-	warnedOfLength bool                         // "too short for a verdict" was printed
-	failingHosts   map[string]bool              // hosts whose tests fail
+	warnedOfCPUs   bool
+	warnedOfMemory bool            // a fallback to host memory was printed
+	warnedOfLength bool            // "too short for a verdict" was printed
+	failingHosts   map[string]bool // hosts whose tests fail
 	roster         roster
 	lastFullPing   time.Time
 	maxShare       float64 // of the budget, beyond which the history is halved
@@ -328,6 +329,10 @@ func (w *watcher) measureRound(ctx context.Context, b *bench.Bench, round [][2]i
 			return results, caseError(c, err)
 		}
 		for _, r := range more {
+			if r.WasCPUBusy() && !w.warnedOfCPUs {
+				w.logf("warning: " + r.Error + "; such tests are left out")
+				w.warnedOfCPUs = true
+			}
 			r.Thin(storedSamples)
 			results = append(results, r)
 		}

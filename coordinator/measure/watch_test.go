@@ -114,6 +114,7 @@ func TestWatch(t *testing.T) {
 	}{
 		{name: "healthy", change: func(*simcluster.Cluster, *WatchOptions) {}, rounds: 20},
 		{name: "busy node", change: func(c *simcluster.Cluster, _ *WatchOptions) { occupy(c, 1) }, rounds: 20, untouched: "gpu001"},
+		{name: "busy CPUs", change: func(c *simcluster.Cluster, _ *WatchOptions) { c.BusyInPairs = []int{1} }, rounds: 20},
 		{name: "one idle node", change: func(c *simcluster.Cluster, _ *WatchOptions) { occupy(c, 0, 1, 2) }, untouched: "gpu003"},
 		{name: "--share stretches the interval", change: func(_ *simcluster.Cluster, o *WatchOptions) { o.Share = 1 }, rounds: 2},
 		{

@@ -43,6 +43,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 		r.doubtNodes(t.Unsteady, "repeated tests of %s are both fast and slow; add dates, or remove the older results")
 		r.doubtNodes(t.Incomplete, "values of %s could not be used; correct the cells with errors, and name all columns in a header")
 		r.noteUnmeasured(t.Unmeasured)
+		r.HoldBusy(t.busy)
 		t.markWrongData(r)
 		return nil
 	})

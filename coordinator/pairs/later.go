@@ -32,6 +32,7 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 	}
 	both.Notes = sliceutil.Distinct(slices.Concat(r.Notes, later.Notes))
 	both.SlowTests = sliceutil.Distinct(slices.Concat(r.SlowTests, later.SlowTests))
+	both.HoldBusy(later.Busy)
 	return &both
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -92,14 +93,23 @@ type Report struct {
 	Notes      []string  `json:"notes,omitempty"`
 	SlowTests  []string  `json:"-"` // the notes that count slow tests for which no part is blamed
 
-	Sharing *Sharing         `json:"oversubscription,omitempty"` // nil unless pairs are faster alone than together
-	Fabric  []record.Finding `json:"fabric,omitempty"`           // findings without a slow part: about the whole set, or a port count
-	Open    *OpenPairs       `json:"-"`                          // nil if there are none
+	Sharing *Sharing            `json:"oversubscription,omitempty"` // nil unless pairs are faster alone than together
+	Fabric  []record.Finding    `json:"fabric,omitempty"`           // findings without a slow part: about the whole set, or a port count
+	Open    *OpenPairs          `json:"-"`                          // nil if there are none
+	Busy    conclusion.BusyCPUs `json:"-"`
 
 	needs     needs  // see Search
 	slowLater bool   // a part was slow only in a later test
 	partial   bool   // some ports were measured only under contention, or with conflicting results
 	judged    *Table // the samples by which the nodes were judged; nil: all
+}
+
+// HoldBusy keeps the nodes from passing whose ports could not be timed.
+func (r *Report) HoldBusy(more conclusion.BusyCPUs) {
+	if len(more.Nodes) > 0 {
+		r.Busy = r.Busy.With(more)
+		r.Good, r.Doubt, r.partial = slices.DeleteFunc(r.Good, more.HoldsBack), r.Busy.String(), true
+	}
 }
 
 // Verdict returns the verdict on the whole table.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/rdma/naming"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -48,7 +49,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 			if len(notes) < maxFaultNotes {
 				notes = textfmt.AppendUnique(notes, r.Error)
 			}
-		case r.Error != "":
+		case r.Error != "" && !r.WasCPUBusy():
 			notes = append(notes, "left out: "+r.Error)
 			continue
 		case r.HasWrongData():
@@ -81,7 +82,8 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 			}
 		}
 	}
-	if len(t.Bandwidth) == 0 {
+	t.busy = conclusion.BusyCPUsInPairs(lastLaunch(results), t.Nodes)
+	if len(t.Bandwidth) == 0 && t.busy.Nodes == nil {
 		return nil, notes, ErrNoPairs
 	}
 	return t, notes, t.Check()
@@ -90,7 +92,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 // samplesOf returns the samples of a pair test: GB/s, or seconds if it measures latency.
 func samplesOf(r record.Result) (samples []Sample) {
 	for i, p := range r.Pairs {
-		s := Sample{A: p.A, B: p.B, Rail: p.Rail, Direction: Both, Alone: len(r.Pairs) == 1, Value: FailedGBps}
+		s := Sample{A: p.A, B: p.B, Rail: p.Rail, Direction: Both, Alone: len(r.Pairs) == 1 && r.BusyNodes == nil, Value: FailedGBps}
 		if r.Root != nil {
 			s.Direction = OneWay
 			if *r.Root == 1 {

@@ -3,6 +3,7 @@ package pairs
 import (
 	"fmt"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 )
 
@@ -82,6 +83,7 @@ type Table struct {
 	meanShares  meanShares          // for Limits.OfMedians
 
 	FailedRuns []record.Finding
+	busy       conclusion.BusyCPUs
 }
 
 // Size limits of a table.

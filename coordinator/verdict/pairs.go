@@ -135,6 +135,7 @@ func (f *PairJudge) explain(j judgedTable, own pairRecords) PairTable {
 		Findings: slices.Concat(e.Unmeasured, e.Alone), Profile: f.Profile, Invocation: f.Invocation}
 	gaps := f.gapsOf(&e, sliceutil.Filter(others, profile.IsOpenLimit))
 	e.Why, e.Elsewhere = accept.Explain(&e.Input)
+	e.Pairs.HoldBusy(conclusion.BusyCPUsInLoopbacks(own.results))
 	gaps.withholdPass(e.Pairs)
 	e.End = accept.ConcludePairs(e.Input)
 	gaps.conclude(&e.End)

@@ -177,7 +177,8 @@ func (f *PairJudge) checkMinimumsApply(all []PairTable) {
 			continue
 		}
 		has := func(d pairs.Direction) bool {
-			return slices.ContainsFunc(e.Table.Bandwidth, func(s pairs.Sample) bool { return s.Direction == d })
+			isUntimed := len(e.Pairs.Busy.Nodes) > 0 // the report says so itself
+			return isUntimed || slices.ContainsFunc(e.Table.Bandwidth, func(s pairs.Sample) bool { return s.Direction == d })
 		}
 		usesMin = usesMin || has(pairs.OneWay) || e.Table.Undirected && f.MinBothGBps == 0
 		usesBoth = usesBoth || has(pairs.Both) || f.MinGBps == 0

@@ -5,7 +5,11 @@ const (
 	ErrorHang     = "hang"     // the ranks did not finish in time, and none reported an error
 	ErrorRefused  = "refused"  // the nodes cannot run this case as they are set up
 	ErrorOccupied = "occupied" // the case would fit in a GPU's memory, were that free
+	ErrorBusyCPU  = "busy_cpu" // the transfers worked, but the threads that time them were preempted too often
 )
+
+// WasCPUBusy reports whether r lacks times only because of other load on the CPUs. It says nothing about the ports.
+func (r *Result) WasCPUBusy() bool { return r.ErrorKind == ErrorBusyCPU }
 
 // P2PDisableName is the variable that avoids the commonest hang within a node.
 const P2PDisableName = "NCCL_P2P_DISABLE"

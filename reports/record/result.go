@@ -84,6 +84,7 @@ type Result struct {
 	Wrong      *int64      `json:"wrong,omitempty"`          // wrong elements; absent if not checked
 	AtLeast    bool        `json:"wrong_at_least,omitempty"` // Wrong is a lower bound: the log gives no count
 	WrongNodes []int       `json:"wrong_nodes,omitempty"`    // the nodes of the groups with wrong data, as indices in Hosts
+	BusyNodes  []int       `json:"busy_nodes,omitempty"`     // the nodes whose CPUs were too busy for this test, as indices in Hosts
 	Predicted  *float64    `json:"predicted,omitempty"`      // by the model, in seconds
 	RunnerUp   *RunnerUp   `json:"runner_up,omitempty"`      // the second choice of auto
 	// Expected is the interval of a prediction without a measurement: low and high, in seconds.
@@ -123,7 +124,7 @@ type Result struct {
 	// HostNames holds the nodes' own host names, by their names in Hosts, where those differ. A launch stores them once.
 	HostNames map[string]string `json:"host_names,omitempty"`
 
-	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang, ErrorRefused or ErrorOccupied; absent for other errors
+	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang, ErrorRefused, ErrorOccupied or ErrorBusyCPU; absent for other errors
 	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
 }
 

@@ -84,7 +84,7 @@ func memorySize(r *record.Result) int {
 		r.Mode, r.Layout, r.GPUWait, r.Average, r.Start, r.Source, r.Error, r.ErrorKind} {
 		n += len(s)
 	}
-	n += 8*(len(r.RankP99)+len(r.RankMean)+len(r.WrongNodes)) + len(r.Network.Link)
+	n += 8*(len(r.RankP99)+len(r.RankMean)+len(r.WrongNodes)+len(r.BusyNodes)) + len(r.Network.Link)
 	for _, slot := range r.NICSlots {
 		n += int(unsafe.Sizeof(slot)) + len(slot.NIC)
 	}

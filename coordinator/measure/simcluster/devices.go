@@ -91,6 +91,9 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 	add := func(t launch.DeviceTest, bytes int, gbps float64) {
 		seconds := float64(bytes) / gbps / 1e9
 		t.Bytes, t.Warmup, t.Seconds = int64(bytes), 1, []float64{seconds, seconds}
+		if t.Test == launch.NICLoopback && slices.Contains(c.BusyInLoopback, node) {
+			t.Seconds, t.Busy = nil, true
+		}
 		tests = append(tests, t)
 	}
 	for rail := range c.Ranks {

@@ -78,6 +78,8 @@ type Cluster struct {
 	Contention func(from, to int, running [][2]int) float64
 	// Loopback returns the GB/s of a port that sends to itself.
 	Loopback func(node, rail int) float64
+	// BusyInPairs and BusyInLoopback are the nodes whose CPUs are too busy to time those tests.
+	BusyInPairs, BusyInLoopback []int
 	// GPUs is nil if the nodes have none.
 	GPUs *GPUs
 	// Findings are the result of the node checks.

@@ -53,6 +53,8 @@ func (s *session) answerStream(kind string, body func(int) any, i int) (reply an
 		for rail, role := range s.streams.tests[i].Roles {
 			switch {
 			case role != launch.StreamClient:
+			case s.busyEnds(i, rail) != launch.BusyEnds{}:
+				outcomes.Ends[rail].Busy = s.busyEnds(i, rail)
 			case s.cluster.site != nil:
 				outcomes.Ends[rail] = s.streamOnNetwork(i, rail)
 			default:
@@ -68,6 +70,12 @@ func (s *session) answerStream(kind string, body func(int) any, i int) (reply an
 		return outcomes, validateTime, true
 	}
 	return nil, 0, false
+}
+
+// busyEnds returns the ends that cannot time the stream of a client on the launch's node i. Only a sender times anything.
+func (s *session) busyEnds(i, rail int) launch.BusyEnds {
+	busy, server := s.cluster.BusyInPairs, s.portOf(s.streams.ends[i].Peers[rail]).Node
+	return launch.BusyEnds{Client: slices.Contains(busy, s.nodes[i]), Server: s.streams.tests[i].Both && slices.Contains(busy, server)}
 }
 
 // probeGPUDirect reports the ranks of the launch's node i that use a substitute, which is too far from their GPU.

@@ -37,15 +37,17 @@ int modelled_cpu_time(clockid_t id, struct timespec *t) {
 }
 
 int rv_post(struct rv_qp **table, const struct rv_desc *d, int n) {
-  call("post");
   for (int i = 0; i < n; i++, tail++) {
     due[tail] = (tail && due[tail - 1] > now ? due[tail - 1] : now) + MESSAGE_NS;
     ids[tail] = d[i].id;
   }
+  call("post");
   return 0;
 }
 
-int rv_post_recv(struct rv_qp *q, uint64_t id, uint64_t base, uint32_t stride, uint32_t lkey, uint32_t first, int n, uint32_t slots) { abort(); }
+int rv_post_recv(struct rv_qp *q, uint64_t id, uint64_t base, uint32_t stride, uint32_t lkey, uint32_t first, int n, uint32_t slots) {
+  abort();
+}
 
 static int poll_cq(struct rv_cq *cq, int max, struct rv_wc *wc) {
   int n = 0;
