@@ -225,7 +225,7 @@ func TestTableOfDeliveries(t *testing.T) {
 // In the first deliveries of some rows, exactly the faulty nodes fail.
 func TestFirstRandomDeliveries(t *testing.T) {
 	rows := deliveryRows()
-	for _, name := range skiptest.First(1, []string{"constant", "unsteady", "shared-links", "only-nccl"}) {
+	for _, name := range skiptest.First(1, []string{"constant", "unsteady", "one-way", "shared-links", "only-nccl"}) {
 		row := rows[slices.IndexFunc(rows, func(r deliveryRow) bool { return r.name == name })]
 		for seed := range skiptest.First(1, row.fabrics) {
 			simulate(t, fmt.Sprint(name, "/", seed), func(t *testing.T) {

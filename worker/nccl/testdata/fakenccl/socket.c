@@ -119,7 +119,8 @@ static struct place own_place(void) {
 }
 
 static int meet(ncclComm_t c) {
-  struct hello h = {c->cookie, c->rank, c->n, c->device, 0, fake_address()};
+  struct hello h = {c->cookie, c->rank, c->n, c->device, 0};
+  h.address = fake_address();
   struct table t;
   struct place here = own_place();
   int in = listening(&h.port), root = reach(c->port, c->address), fine = in >= 0 && root >= 0;
