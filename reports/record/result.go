@@ -454,7 +454,7 @@ func (r *Result) SizeText() string {
 	if !r.HasSize() {
 		return textfmt.None
 	}
-	return textfmt.Size(r.RequestedBytes())
+	return textfmt.Size(r.NominalBytes())
 }
 
 // LinkTest reports whether r measures queue pairs (busbw link) and not a collective.
