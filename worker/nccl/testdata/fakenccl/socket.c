@@ -8,7 +8,7 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-struct hello { uint64_t cookie; int rank, n, device; unsigned short port; uint32_t address; };
+struct hello { uint64_t cookie; int rank, n, device; unsigned short port; };
 struct table { unsigned short port[MOST]; uint32_t address[MOST]; int device[MOST]; struct place places[MOST]; };
 struct offer { int fd; uint64_t cookie; };
 
@@ -86,9 +86,10 @@ static void *introduce(void *arg) {
     struct hello h;
     if (s < 0) break;
     struct place place;
-    int complete = whole(NULL, s, &h, sizeof h) && whole(NULL, s, &place, sizeof place);
+    uint32_t address;
+    int complete = whole(NULL, s, &h, sizeof h) && whole(NULL, s, &address, sizeof address) && whole(NULL, s, &place, sizeof place);
     if (!complete || h.cookie != o.cookie || h.rank < 0 || h.rank >= MOST || fd[h.rank] >= 0) { close(s); continue; }
-    t.address[h.rank] = h.address;
+    t.address[h.rank] = address;
     fd[h.rank] = s, t.port[h.rank] = h.port, t.device[h.rank] = h.device, t.places[h.rank] = place, n = h.n, have++;
   }
   for (int i = 0; i < MOST; i++)
@@ -120,11 +121,12 @@ static struct place own_place(void) {
 
 static int meet(ncclComm_t c) {
   struct hello h = {c->cookie, c->rank, c->n, c->device, 0};
-  h.address = fake_address();
+  uint32_t address = fake_address();
   struct table t;
   struct place here = own_place();
   int in = listening(&h.port), root = reach(c->port, c->address), fine = in >= 0 && root >= 0;
   fine = fine && send(root, &h, sizeof h, MSG_NOSIGNAL) == sizeof h;
+  fine = fine && send(root, &address, sizeof address, MSG_NOSIGNAL) == sizeof address;
   fine = fine && send(root, &here, sizeof here, MSG_NOSIGNAL) == sizeof here && whole(c, root, &t, sizeof t);
   for (int p = 0; fine && p < c->n; p++)
     if (p != c->rank && t.device[p] == c->device) {
