@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -75,6 +76,7 @@ type seriesTest struct {
 	op, engine, memory string
 	algorithm          string // if its run compared several
 	groups             string // "" for one group of all ranks, whose scope depends on the count
+	setup              string // the hardware and settings, if they differ
 }
 
 // A seriesPoint is the headline of a test in one run, on one node count.
@@ -89,6 +91,7 @@ func seriesPoints(measurements []record.Measurement) (points []seriesPoint) {
 		run   string
 		nodes int
 	}
+	setups := scaling.Setups(sliceutil.Map(measurements, func(m record.Measurement) record.Result { return m.Result }))
 	for _, own := range sliceutil.GroupBy(measurements, func(m record.Measurement) part { return part{m.Run, m.Nodes} }) {
 		if outOfPlace := sliceutil.Filter(own, func(m record.Measurement) bool { return !m.InPlace }); len(outOfPlace) > 0 {
 			own = outOfPlace
@@ -99,7 +102,7 @@ func seriesPoints(measurements []record.Measurement) (points []seriesPoint) {
 			}
 			for _, a := range h.compared {
 				for _, m := range a.results.widestFirst() {
-					points = append(points, seriesPoint{m, seriesTestOf(m, a.name)})
+					points = append(points, seriesPoint{m, seriesTestOf(m, a.name, setups[m.Key()])})
 				}
 			}
 		}
@@ -107,8 +110,8 @@ func seriesPoints(measurements []record.Measurement) (points []seriesPoint) {
 	return sliceutil.Filter(points, func(p seriesPoint) bool { return p.Ranks != 1 })
 }
 
-func seriesTestOf(m *record.Measurement, algorithm string) seriesTest {
-	test := seriesTest{op: m.Op, engine: m.Engine}
+func seriesTestOf(m *record.Measurement, algorithm, setup string) seriesTest {
+	test := seriesTest{op: m.Op, engine: m.Engine, setup: setup}
 	if !m.OnNCCL() {
 		test.algorithm, test.memory = algorithm, m.Memory
 	}
@@ -132,6 +135,9 @@ func describeSeries(measurements []record.Measurement) string {
 		}
 		counts := notableCounts(own)
 		name := joinWords(testName(counts[0][0].Measurement), textfmt.Words(test.groups, test.engine, test.memory, test.algorithm))
+		if test.setup != "" {
+			name += " (" + test.setup + ")"
+		}
 		parts = append(parts, name+": "+countSpeeds(counts, hasFixedRanksPerNode(own)))
 	}
 	if len(tests) > maxTests {

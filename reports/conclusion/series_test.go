@@ -95,3 +95,15 @@ func TestEachCountKeepsItsMeasuredLimit(t *testing.T) {
 		t.Errorf("limit: %s; want 25 %% of 200 GB/s", c.Limit)
 	}
 }
+
+func TestSpeedOfASeriesKeepsSetupsApart(t *testing.T) {
+	for _, name := range []string{record.ImportedGPU, "NCCL_ALGO"} {
+		results := seriesAt(340, 200, 100)
+		for i, value := range []string{"old", "old", "new"} {
+			results[i].Run, results[i].Config = fmt.Sprint("run", i), map[string]string{name: value}
+		}
+		if c := Summarize(results); numbersIn(c.Speed) != "1 340.0 1 200.0 2 1 100.0 4" || !strings.Contains(c.Speed, "new") {
+			t.Errorf("%s differs: %s", name, c.Speed)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 )
 
@@ -35,5 +36,37 @@ func TestExpandKeepsLogsAndFaults(t *testing.T) {
 	}
 	if len(leftOut) != 1 || !strings.Contains(leftOut[0], "2 files without nodes") || !strings.Contains(leftOut[0], "3 files without results") {
 		t.Errorf("left out: %q", leftOut)
+	}
+}
+
+func TestEditedLogBesideItsOriginal(t *testing.T) {
+	const original, lastGPU = "../../docs/examples/series/nodes-2.log", "simulated GPU\n#\n"
+	log, err := os.ReadFile(original)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		edits     []string
+		tables    int
+		jobFailed bool
+	}{
+		"another GPU":               {[]string{lastGPU, "NVIDIA L4\n#\n"}, 2, false},
+		"a name cut short":          {[]string{lastGPU, "simul\n#\n"}, 1, false},
+		"other output in a name":    {[]string{lastGPU, "simnode1: hello\n#\n"}, 1, false},
+		"wrong only in the summary": {[]string{"0 OK", "1 FAILED"}, 1, true},
+		"wrong at another size":     {[]string{"0 OK", "1 FAILED", "93.62      0\n", "93.62      7\n"}, 1, false},
+	} {
+		edited := filepath.Join(t.TempDir(), "edited.log")
+		if err := os.WriteFile(edited, []byte(strings.NewReplacer(c.edits...).Replace(string(log))), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		loaded, err := Load([]string{original, edited})
+		if err != nil {
+			t.Fatal(err)
+		}
+		tables := scaling.Tables(loaded.Records)
+		if failed := tables[0].Cells[0].JobFailed; len(tables) != c.tables || failed != c.jobFailed {
+			t.Errorf("%s: %d tables, job failed: %t", name, len(tables), failed)
+		}
 	}
 }

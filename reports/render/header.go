@@ -256,8 +256,8 @@ func memoryText(results []*record.Result) string {
 	var parts []string
 	if slices.ContainsFunc(results, (*record.Result).InGPU) {
 		text := "GPU memory"
-		if model := firstEffective(results, record.GPUModel); model != "" {
-			text += " (" + textfmt.Sanitize(model, 100) + ")"
+		if models := gpuModelsOf(results); len(models) > 0 {
+			text += " (" + textfmt.Sanitize(strings.Join(models, "/"), 100) + ")"
 		}
 		parts = append(parts, text)
 	}
@@ -265,6 +265,16 @@ func memoryText(results []*record.Result) string {
 		parts = append(parts, "host memory")
 	}
 	return strings.Join(parts, " and ")
+}
+
+// gpuModelsOf returns each model once. A result on several has them separated by slashes.
+func gpuModelsOf(results []*record.Result) (models []string) {
+	for _, r := range results {
+		if own := r.Effective[record.GPUModel]; own != "" {
+			models = append(models, strings.Split(own, "/")...)
+		}
+	}
+	return sliceutil.Distinct(models)
 }
 
 // firstEffective returns the first value that a result has for key in Effective.

@@ -118,7 +118,7 @@ func gridFacts(runs [][]record.Result) []headerRow {
 		facts = append(facts, headerRow{"settings", strings.Join(settings, " ")})
 	}
 	for _, text := range firstNotes(failures) {
-		facts = append(facts, headerRow{"unfinished", text})
+		facts = append(facts, headerRow{"problem", text})
 	}
 	return facts
 }
@@ -139,7 +139,7 @@ const (
 
 // cellMarks returns the reasons to doubt a cell's number.
 func cellMarks(c *scaling.Cell) (marks string) {
-	if c.Valid() && len(c.Faults) > 0 {
+	if c.Valid() && (len(c.Faults) > 0 || c.JobFailed) {
 		marks = failedMark
 	}
 	switch {
@@ -201,7 +201,7 @@ func gridNotes(t *scaling.Table) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s: repeats differ by over %s, most at %s: %s. Their nodes or unrecorded settings may differ.",
 			disagreeMark, textfmt.Percent(scaling.MaxSpread), placeText(c), span))
 	}
-	for _, mark := range []headerRow{{failedMark, "some repeats failed"}, {noisyMark, noisyMeaning}} {
+	for _, mark := range []headerRow{{failedMark, "a job failed, at this size or another"}, {noisyMark, noisyMeaning}} {
 		if slices.ContainsFunc(valid, func(c *scaling.Cell) bool { return strings.Contains(cellMarks(c), mark.Label) }) {
 			notes = append(notes, mark.Label+": "+mark.Text+".")
 		}

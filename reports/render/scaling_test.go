@@ -89,3 +89,23 @@ func TestCSVNamesSettingsLast(t *testing.T) {
 		}
 	}
 }
+
+func TestCellOfAFailedJobIsMarked(t *testing.T) {
+	results := []record.Result{onNodes(1, 1<<30, 300), onNodes(2, 1<<30, 30), onNodes(2, 1<<30, 31), onNodes(2, 1<<30, 29)}
+	results[3].Stated = &record.Stated{Crash: "signal 9"}
+	for format, want := range map[string]string{"table": "30.00!", "planner": "30.00!", "sheet": string(BasisJobFailed)} {
+		if text := string(render(t, format, results)); strings.Count(text, want) != 1 {
+			t.Errorf("%s must have %q once:\n%s", format, want, text)
+		}
+	}
+}
+
+func TestSeriesNamesEachGPUModel(t *testing.T) {
+	var results []*record.Result
+	for _, model := range []string{"H100", "H100/H200", ""} {
+		results = append(results, &record.Result{Memory: "cuda", Effective: map[string]string{record.GPUModel: model}})
+	}
+	if got := memoryText(results); !strings.Contains(got, "(H100/H200)") {
+		t.Errorf("%q, want both models once", got)
+	}
+}

@@ -25,6 +25,7 @@ const (
 	BasisMeasured     SheetBasis = "measured"
 	BasisDisagreeing  SheetBasis = "measured (repeats differ)"
 	BasisPartlyFailed SheetBasis = "measured (some repeats failed)"
+	BasisJobFailed    SheetBasis = "measured (job failed)"
 	BasisWrong        SheetBasis = "wrong data"
 	BasisFailed       SheetBasis = "failed"
 )
@@ -91,6 +92,8 @@ func basisOf(c *scaling.Cell) SheetBasis {
 		return BasisPredicted
 	case len(c.Faults) > 0:
 		return BasisPartlyFailed
+	case c.JobFailed:
+		return BasisJobFailed
 	case c.Disagrees():
 		return BasisDisagreeing
 	}

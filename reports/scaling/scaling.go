@@ -54,6 +54,7 @@ type Cell struct {
 	record.Measurement
 	Place
 	Fastest, Slowest float64 // seconds of the repeats; 0 if none was timed
+	JobFailed        bool    // the log of a repeat reports a failure elsewhere
 }
 
 // MaxSpread is how much longer than the fastest repeat the slowest may take, as a fraction, for them to agree.
@@ -81,6 +82,7 @@ func newCell(place Place, repeats []*record.Result) *Cell {
 		if isTimed(r) {
 			t := r.LaunchTime()
 			c.Fastest, c.Slowest = min(cmp.Or(c.Fastest, t), t), max(c.Slowest, t)
+			c.JobFailed = c.JobFailed || r.Stated != nil && r.Stated.Crash != ""
 		}
 	}
 	return c
@@ -101,6 +103,34 @@ func Takes(r *record.Result) bool {
 
 // Tables arranges the results that it Takes. The tables of an operation are adjacent, in the order of their first results.
 func Tables(results []record.Result) (tables []*Table) {
+	for _, tests := range testsByOp(results) {
+		differing := differingTraits(tests)
+		for _, t := range tests {
+			tables = append(tables, t.table(differing))
+		}
+	}
+	return tables
+}
+
+// Setups returns, by the key of each result, the hardware and settings that set its table apart from the others of its operation.
+func Setups(results []record.Result) map[string]string {
+	setups := map[string]string{}
+	for _, tests := range testsByOp(results) {
+		differing := sliceutil.Filter(differingTraits(tests), trait.isOfSetup)
+		if len(differing) == 0 {
+			continue
+		}
+		for _, t := range tests {
+			setup := t.traits.describe(differing)
+			for _, r := range t.results {
+				setups[r.Key()] = setup
+			}
+		}
+	}
+	return setups
+}
+
+func testsByOp(results []record.Result) (all [][]*test) {
 	taken := sliceutil.Filter(sliceutil.Pointers(results), Takes)
 	machines := machinesOf(results)
 	for _, ofOp := range sliceutil.GroupBy(taken, func(r *record.Result) string { return r.Op }) {
@@ -108,13 +138,9 @@ func Tables(results []record.Result) (tables []*Table) {
 		for _, same := range sliceutil.GroupBy(ofOp, func(r *record.Result) string { return traitsOf(r, machines).key() }) {
 			tests = append(tests, byPlacement(traitsOf(same[0], machines), same)...)
 		}
-		tests = joinSingleNodes(joinFailures(tests))
-		differing := differingTraits(tests)
-		for _, t := range tests {
-			tables = append(tables, t.table(differing))
-		}
+		all = append(all, joinSingleNodes(joinFailures(tests)))
 	}
-	return tables
+	return all
 }
 
 // A test holds the results of one table.

@@ -73,6 +73,7 @@ func traitsOf(r *record.Result, machines map[launchSite]traits) traits {
 	all.set(layout, "", r.RankLayout())
 	if r.IsImported() {
 		all.set(tool, "", r.Source)
+		all.set(gpuModel, "", inventoryValues(r, record.ItemGPU)) // only if they are mixed
 	}
 	switch {
 	case r.Model != nil:
@@ -185,6 +186,11 @@ func (t trait) isOfNetwork() bool {
 		"NCCL_NCHANNELS_PER_NET", "NCCL_GDR", "NCCL_DMABUF", "FI_", "OFI_NCCL_", "aws_ofi_",
 	}
 	return t.kind == network || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(t.name, prefix) })
+}
+
+// isOfSetup reports whether the trait is the data type, an option, the hardware or a setting.
+func (t trait) isOfSetup() bool {
+	return slices.Contains([]traitKind{datatype, aggregate, options, gpuModel, nicModel, systemModel, ncclVersion, setting}, t.kind)
 }
 
 // isKnownLate reports whether a log shows the trait only once its test runs.

@@ -209,6 +209,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	}
 	if len(run.devices) > 0 && run.devices[0].name != "" {
 		r.Config[record.ImportedGPU], s.NCCL.GPU = run.devices[0].name, run.devices[0].name
+		r.Inventory = mixedGPUs(run.devices)
 	}
 	if run.label != "" {
 		r.Config[strings.Join(blk.layout.leading[:blk.layout.labelColumns()], " ")] = run.label
@@ -217,6 +218,26 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	r.Algorithm = strings.ToLower(r.Config["NCCL_ALGO"])
 	blk.applyBusbwHeader(&r, run)
 	return r
+}
+
+// maxGPUModels bounds the models that each record of a test repeats.
+const maxGPUModels = 4
+
+// mixedGPUs returns the models of a device list that has several, or nil. Other output can cut a name short or run into it.
+func mixedGPUs(list []device) record.Inventory {
+	var models []record.InventoryValue
+	for _, d := range list {
+		isKnown := slices.ContainsFunc(models, func(m record.InventoryValue) bool {
+			return strings.HasPrefix(m.Value, d.name) || strings.HasPrefix(d.name, m.Value)
+		})
+		if !isKnown && d.name != "" && !strings.ContainsAny(d.name, ":#") && len(models) < maxGPUModels {
+			models = append(models, record.InventoryValue{Value: d.name})
+		}
+	}
+	if len(models) < 2 {
+		return nil
+	}
+	return record.Inventory{{Name: record.ItemGPU, Values: models}}
 }
 
 // applyTitle takes versions and settings from a title that somebody wrote above a summary: "NCCL 2.20.5,
@@ -278,6 +299,9 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 		w.Fail(parser.Hang, hung, record.SuspectP2P+"; ACS and the IOMMU are the usual causes")
 	}
 	w.resolveCrash(&s.failures, failure)
+	if w.State == parser.Complete && w.Failed && !slices.ContainsFunc(run.rows, showsDifference) {
+		w.crash = "the summary reports wrong data that no row shows"
+	}
 	if w.Rows > 0 && w.State == parser.NoSummary && failure != "" {
 		w.EndedBy = failure
 		w.Notes = append(w.Notes, "ended by: "+failure)
@@ -285,6 +309,10 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	if blk.err != "" && w.State == parser.Complete {
 		w.Notes = append(w.Notes, "the test reported: "+blk.err)
 	}
+}
+
+func showsDifference(r row) bool {
+	return slices.ContainsFunc(r.halves[:], func(h half) bool { return h.wrong.Value > 0 })
 }
 
 // resolveCrash records the error that cut the run, or that its launch reported beside a whole table.
