@@ -57,7 +57,9 @@ func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []s
 	}
 	setupOf := func(r record.Result) setup { return setup{r.GPUModelName(), r.Nodes, r.Ranks, isPortTest(&r)} }
 	var first expectation
-	for _, own := range sliceutil.GroupBy(tests, setupOf) {
+	bySetup := sliceutil.GroupBy(tests, setupOf)
+	slices.SortStableFunc(bySetup, func(a, b []record.Result) int { return b[0].Nodes - a[0].Nodes }) // most nodes win a tie
+	for _, own := range bySetup {
 		if e := expect(own, files); e.standing > first.standing {
 			first = e
 		}

@@ -57,3 +57,19 @@ func TestPlanExtendsOnlyAGoodSeries(t *testing.T) {
 		}
 	}
 }
+
+func TestImportedSeriesAsksForItsNetwork(t *testing.T) {
+	results := []record.Result{onFirstNodes(1, record.IntraScope, 1<<30, 1), onFirstNodes(3, record.GlobalScope, 1<<30, 1)}
+	for i := range results {
+		r := &results[i]
+		r.Verb, r.Source, r.Engine, r.Stated = "", record.ImportedSource+"nccl-tests", record.NCCLEngine, &record.Stated{}
+		r.Config = map[string]string{record.ImportedGPU: "a new GPU"}
+	}
+	for range 2 {
+		end := conclusion.Conclusion{Verdict: record.Pass}
+		if AddExpectation(&end, results, []string{"logs"}); !strings.Contains(end.Next, "--network") {
+			t.Errorf("%d nodes first: next is %q", results[0].Nodes, end.Next)
+		}
+		slices.Reverse(results)
+	}
+}
