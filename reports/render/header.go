@@ -16,6 +16,9 @@ import (
 	"busbw/reports/textfmt"
 )
 
+// scopesLabel heads the row that explains the scopes of a run.
+const scopesLabel = "scopes"
+
 // runCounts summarizes the records of a run.
 type runCounts struct {
 	launches                          int
@@ -338,7 +341,7 @@ func scopeRows(run []record.Result) []headerRow {
 	if len(parts) == 0 {
 		return nil
 	}
-	return []headerRow{{"scopes", strings.Join(parts, "; ")}}
+	return []headerRow{{scopesLabel, strings.Join(parts, "; ")}}
 }
 
 // scopeText explains a scope, and what its bandwidth is per if that is not the node or the whole run.

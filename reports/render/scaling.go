@@ -112,7 +112,7 @@ func gridFacts(runs [][]record.Result) []headerRow {
 	parts := []string{what, textfmt.Some(sliceutil.Distinct(sources)), textfmt.Some(sliceutil.Distinct(gpus))}
 	facts := []headerRow{{"measured", strings.TrimSuffix(strings.Join(parts, "; "), "; ")}}
 	facts = append(facts, sliceutil.Distinct(hosts)...)
-	facts = append(facts, sliceutil.Filter(headerRows(own), func(h headerRow) bool { return h.Label != "scopes" })...)
+	facts = append(facts, sliceutil.Filter(headerRows(own), func(h headerRow) bool { return h.Label != scopesLabel })...)
 	if len(common) > 0 && own == nil {
 		settings := sliceutil.Map(slices.Sorted(maps.Keys(common)), func(name string) string { return textfmt.Setting(name, common[name]) })
 		facts = append(facts, headerRow{"settings", strings.Join(settings, " ")})
