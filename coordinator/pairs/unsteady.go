@@ -72,10 +72,10 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 	}
 	q.judgeTrials()
 	q.judgeUntried()
-	if len(t.Long) > 0 && len(q.culprits) > 0 && len(r.Culprits) > 0 { // the slow spells may have implicated partners
+	if len(t.Long) > 0 && len(q.culprits) > 0 && r.Verdict() != record.Pass { // the slow spells may look like noise, or slow partners
 		view := *t
 		view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool {
-			return !q.isSlow(s) || !q.known.hasEndOf(s) || alwaysSlow.hasEndOf(s)
+			return s.Value <= FailedGBps || !straggler.PairBandwidth.Slow(q.share(s), 1) || !q.known.hasEndOf(s) || alwaysSlow.hasEndOf(s)
 		})
 		if again := view.judgeWithLineRate(l); len(again.Good) >= len(r.Good) { // fewer samples can lose the proof of a shared link
 			r = again

@@ -46,6 +46,16 @@ func TestSlowAtTimes(t *testing.T) {
 	}
 }
 
+func TestUnsteadyPortIsNotTakenForNoise(t *testing.T) {
+	for tenths := 4; tenths <= 18; tenths += 2 {
+		isSlow := func(now float64) bool { return now < float64(tenths)/10 || spellsFrom(5)(now) }
+		r, _ := newTimedFabric(8, 1, slowWhen(0.68, onNode1, isSlow)).judge(t, 0, Limits{})
+		if !slices.Equal(failedAlone(r), []string{"n1"}) || len(r.Good) != 7 {
+			t.Errorf("slow in the first %d tests: %v pass: %s", tenths, r.Good, r.Doubt)
+		}
+	}
+}
+
 func TestPortThatLagsOnlyUnderLoadIsHeldBack(t *testing.T) {
 	for nodes := 6; nodes <= 12; nodes++ {
 		f := newTimedFabric(nodes, 1+nodes%3, nil)
