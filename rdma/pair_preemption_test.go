@@ -39,8 +39,8 @@ func TestOnlyPreemptionBesideAnIdlePortIsUnseen(t *testing.T) {
 }
 
 func TestWhichEndSpoilsARound(t *testing.T) {
-	end := func(seen, unseen time.Duration) sendTime {
-		return sendTime{took: (seen + unseen) * time.Second, unseen: unseen * time.Second}
+	end := func(seen, unseen int) sendTime {
+		return sendTime{took: time.Duration(seen+unseen) * time.Second, unseen: time.Duration(unseen) * time.Second}
 	}
 	for name, c := range map[string]struct {
 		active, passive sendTime

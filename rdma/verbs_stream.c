@@ -100,7 +100,7 @@ int rv_stream(struct rv_stream *s, long ns) {
     if (!sending && !s->took) s->took = a->checked - s->start;
     if (!sending && !receiving) return 1;
     s->at = 0;
-    while (!(s->n = s->cq->context->ops.poll_cq(s->cq, 32, s->wc)) && ++polls % 256) a->waited = 1;
+    while (!(s->n = s->cq->context->ops.poll_cq(s->cq, 32, s->wc)) && ++polls % 256) { a->waited = 1; }
     if (s->n < 0) return -2;
     caught_up = end_polls(s, posted);
     if (polls % 256 == 0 && a->checked > end) return 0;

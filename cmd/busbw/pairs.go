@@ -196,7 +196,7 @@ func pairTestFlags(fl *pflag.FlagSet, t *measure.PairTests, budget time.Duration
 	fl.VarP((*size)(&t.Bytes), "bytes", "b", "message size of a bandwidth test")
 	fl.IntVar(&t.Rounds, "rounds", 0, fmt.Sprintf("rounds of pairs (0: every pair once, or 12 rounds with more than %d nodes)",
 		measure.ManyNodes))
-	fl.IntVar(&t.LongRounds, "long-rounds", 0, "extra rounds of 3 s or more that find unsteady ports (0: only if one is suspected)")
+	fl.IntVar(&t.LongRounds, "long-rounds", 0, "extra rounds of 3 s or more that find unsteady ports (0: as needed)")
 	fl.DurationVar(&t.Budget, "budget", budget,
 		"start no measurement after this time; unless it is given, failed launches and confirmations do not count")
 	fl.DurationVar(&t.Time, "time", 50*time.Millisecond, "duration of each test")

@@ -179,6 +179,8 @@ func fabricClause(f *record.Finding) string {
 		return "the fabric is oversubscribed"
 	case findingid.NodesEqual:
 		return "the nodes have different numbers of ports"
+	case findingid.Pairs:
+		return "the pairs are slow at times"
 	}
 	return "the pairs are far below the line rate"
 }

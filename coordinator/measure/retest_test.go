@@ -41,7 +41,7 @@ func parseRetest(t *testing.T, verb, suggestion string) (only, expect []string) 
 			only, err = textfmt.ParseHostlist(flag[1])
 		case "--expect":
 			expect, err = textfmt.ParseHostlist(flag[1])
-		case "--soak", "--final-soak", "--nodes":
+		case "--soak", "--final-soak", "--nodes", "--long-rounds":
 		default:
 			err = errors.New("unexpected flag")
 		}

@@ -43,7 +43,7 @@ type lossCheck struct {
 }
 
 // lossChecks returns the runs between series and trials.
-func (t *Table) lossChecks(levels []Level, failed portSet) (checks []lossCheck) {
+func (t *Table) lossChecks(levels []Level, alwaysSlow, failed portSet) (checks []lossCheck) {
 	first := map[[2]int]Sample{}
 	for _, s := range slices.Backward(t.Bandwidth) {
 		first[t.units(s)] = s
@@ -59,7 +59,7 @@ func (t *Table) lossChecks(levels []Level, failed portSet) (checks []lossCheck) 
 		c := lossCheck{Table: t, levels: levels, failed: failed, perCycle: LongPartners / len(roundsToRepeat(len(t.Nodes), LongPartners))}
 		c.isLatest = i == len(runs)-1 && trialsBefore(run[0]) == len(t.trials)
 		for _, tests := range sliceutil.GroupBy(run, t.units) {
-			if s, ok := first[t.units(tests[0])]; ok {
+			if s, ok := first[t.units(tests[0])]; ok && !alwaysSlow.hasEndOf(s) {
 				c.transfers, c.rounds = append(c.transfers, append([]Sample{s}, tests...)), max(c.rounds, len(tests)*LongPartners/c.perCycle)
 			}
 		}
@@ -115,9 +115,9 @@ func (c lossCheck) lossLimit(x repeat, kept float64, routesMatter bool) float64 
 }
 
 // flagLasting keeps the ends of lasting losses from passing, and asks for more rounds while a loss may last.
-func (t *Table) flagLasting(r *Report, failed portSet) {
+func (t *Table) flagLasting(r *Report, alwaysSlow, failed portSet) {
 	isNew := func(lost []repeat) bool { return !r.explainsLoss(t.culpritOfLoss(lost)) }
-	for _, c := range t.lossChecks(r.Levels, failed) {
+	for _, c := range t.lossChecks(r.Levels, alwaysSlow, failed) {
 		throughout, lately := c.losses(lastingRounds, 1), c.losses(LongPartners, chanceFactor)
 		if c.rounds >= lastingRounds {
 			c.flag(r, sliceutil.Filter(throughout, isNew))

@@ -55,6 +55,7 @@ func (s *Search) Next(t *Table, r *Report) (steps []LongStep) {
 		if left > MinLongRounds+LongPartners {
 			left = MinLongRounds
 		}
+		s.done += left
 		return append(s.inSeries(t, r, left-LongPartners), s.lossCheck(t, min(left, LongPartners))...)
 	case r.needs.trial != nil:
 		for _, lineup := range slices.Repeat(r.needs.trial, trialCycles) {
@@ -74,7 +75,6 @@ func (s *Search) lossCheck(t *Table, rounds int) (steps []LongStep) {
 	for i := range rounds {
 		steps = append(steps, LongStep{Rounds: 1, Nodes: usual[i%len(usual)]})
 	}
-	s.done += rounds
 	return steps
 }
 
@@ -82,8 +82,8 @@ func (s *Search) lossCheck(t *Table, rounds int) (steps []LongStep) {
 func (s *Search) inSeries(t *Table, r *Report, rounds int) (steps []LongStep) {
 	lineups := neighborRounds(len(t.Nodes), r.Sharing.ReliableGroups(t.Nodes))
 	for ; rounds > 0; rounds -= seriesRounds {
-		step := LongStep{Rounds: min(rounds, seriesRounds), Nodes: lineups[s.series%len(lineups)], Series: s.series + 1}
-		steps, s.series, s.done = append(steps, step), step.Series, s.done+step.Rounds
+		steps = append(steps, LongStep{Rounds: min(rounds, seriesRounds), Nodes: lineups[s.series%len(lineups)], Series: s.series + 1})
+		s.series++
 	}
 	return steps
 }

@@ -73,14 +73,17 @@ func (t *Table) newScreen(hasSharedLinks bool) *screen {
 			connected = append(connected, repeats[0]) // a collision counts once
 		}
 		isOfFew := func(slow []Sample) bool { return len(slow) == 1 || !isMost(len(slow), len(tests[0])) }
+		if hasSharedLinks && !t.streamed { // TCP shares a link unevenly, so only a drop from the full rate counts
+			series = sliceutil.Filter(series, func(x Sample) bool { return !straggler.PairBandwidth.Slow(s.share(x), 1) })
+		}
 		dips.tests = append(dips.tests, sliceutil.Filter(s.slowerThanIn(tests, series), isOfFew)...)
 	}
 	s.lags.tests = sliceutil.Map(connected, s.lagsOf)
 	if hasSharedLinks {
 		beyondSharing.tests = sliceutil.Map(connected, s.slowestOfRails)
-		s.signs = []sign{s.lags, beyondSharing, dips}
+		s.signs = []sign{dips, beyondSharing, s.lags}
 	} else {
-		s.signs = []sign{{tests: s.slowerThanIn(s.lags.tests, t.Bandwidth, t.Long)}, dips}
+		s.signs = []sign{dips, {tests: s.slowerThanIn(s.lags.tests, t.Bandwidth, t.Long)}}
 	}
 	return s
 }
@@ -105,11 +108,7 @@ func (s *screen) slowerThanIn(tests [][]Sample, others ...[]Sample) [][]Sample {
 
 // fullRates returns the best bandwidth of each unit, but no more than is typical of its rail: one test may have been too fast.
 func (t *Table) fullRates() []float64 {
-	all := []roundTest{{samples: t.Bandwidth}, {samples: t.Long}}
-	for _, x := range t.trials {
-		all = append(all, roundTest{samples: x.samples})
-	}
-	best := t.bestOfUnits(all)
+	best := t.bestOfUnits(sliceutil.Map(t.bandwidths(), func(samples []Sample) roundTest { return roundTest{samples: samples} }))
 	for first, perNode := 0, t.Rails*int(numSides); first < perNode; first++ {
 		var alike []float64
 		for u := first; u < len(best); u += perNode {
@@ -226,18 +225,24 @@ func (s *screen) chance(g sign, known portSet, p port, faults int) float64 {
 	return 1 + chanceFactor*typical
 }
 
-// nextSuspect returns the port with the highest lead, which is 0 if none has a sign. A second unsteady port does not lower that.
-func (s *screen) nextSuspect(known, tried portSet) (suspect port, lead float64) {
+// nextSuspect returns the port that stands out by the most reliable sign, if any does. A second unsteady port does not hide it.
+func (s *screen) nextSuspect(known, tried portSet) (suspect port, ok bool) {
+	hasSeries, trials := len(s.Long) > 0 && s.Long[0].series > 0, map[int]int{}
+	for _, x := range s.trials {
+		trials[x.node]++
+	}
+	ports := s.portsExcept(known, tried) // the ends of a pair can tie on all rails
+	slices.SortStableFunc(ports, func(a, b port) int { return trials[a.node] - trials[b.node] })
 	for _, g := range s.signs {
-		p, points := worstOf(s.portsExcept(known, tried), s.points(g, known))
-		if hasSeries := len(s.Long) > 0 && s.Long[0].series > 0; hasSeries && g.mayCollide {
+		p, points := worstOf(ports, s.points(g, known))
+		if hasSeries && g.mayCollide {
 			points /= 2 // a collision slows two tests, and dips show a port better
 		}
-		if own := points / s.chance(g, known, p, 2); own > lead {
-			suspect, lead = p, own
+		if counts := !hasSeries || !g.mayBeShared; counts && points > suspectLead*s.chance(g, known, p, 2) {
+			return p, true
 		}
 	}
-	return suspect, lead
+	return port{}, false
 }
 
 // clearlyLags reports whether neither chance, nor a shared link, nor one partner explains the slow tests of a port.

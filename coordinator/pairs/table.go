@@ -105,11 +105,7 @@ func (t *Table) Check() error {
 	case len(t.Bandwidth) > MaxSamples:
 		return fmt.Errorf("a pair table of %d samples: the limit is %d", len(t.Bandwidth), MaxSamples)
 	}
-	lists := [][]Sample{t.Bandwidth, t.Long, t.Latency}
-	for _, x := range t.trials {
-		lists = append(lists, x.samples)
-	}
-	for _, list := range lists {
+	for _, list := range append(t.bandwidths(), t.Latency) {
 		for _, s := range list {
 			n := len(t.Nodes)
 			if s.A < 0 || s.A >= n || s.B < 0 || s.B >= n || s.A == s.B || s.Rail < 0 || s.Rail >= t.Rails ||

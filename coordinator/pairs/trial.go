@@ -38,6 +38,11 @@ func (t *Table) addToTrial(suspect port, s Sample) {
 	last.samples = append(last.samples, s)
 }
 
+// bandwidths returns the samples of the trials, and of the usual and the long rounds.
+func (t *Table) bandwidths() [][]Sample {
+	return append(sliceutil.Map(t.trials, func(x trial) []Sample { return x.samples }), t.Bandwidth, t.Long)
+}
+
 // A score counts the tests in which only the suspect was slow, and those in which only the control was.
 type score struct{ strikes, ofControl int }
 

@@ -66,7 +66,8 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 	alwaysSlow := q.alwaysSlow(r)
 	q.known, q.failed = maps.Clone(alwaysSlow), maps.Clone(alwaysSlow)
 	mayHaveTwoLevels := !t.streamed || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Kind == Uplink })
-	hasLag := len(q.points(q.signs[0], alwaysSlow)) > 0 || !mayHaveTwoLevels && len(q.points(q.lags, alwaysSlow)) > 0
+	isOpen := func(g sign) bool { return len(q.points(g, alwaysSlow)) > 0 }
+	hasLag := slices.ContainsFunc(q.signs, isOpen) || !mayHaveTwoLevels && isOpen(q.lags)
 	if hasLag || r.Sharing != nil { // a shared uplink hides the lags of most usual tests
 		q.needs.longRounds = MinLongRounds
 	}
@@ -92,7 +93,7 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 	}
 	r.needs = q.needs
 	if len(t.Long) > 0 {
-		t.flagLasting(r, q.failed)
+		t.flagLasting(r, alwaysSlow, q.failed)
 	}
 	q.stateSlowTests(r)
 	return r
@@ -146,8 +147,8 @@ func (q *inquiry) judgeTrials() {
 func (q *inquiry) judgeUntried() {
 	fruitless := sliceutil.Count(q.trials, func(x trial) bool { return !q.failed[x.port] })
 	for {
-		p, lead := q.nextSuspect(q.known, q.tried)
-		if lead <= suspectLead {
+		p, ok := q.nextSuspect(q.known, q.tried)
+		if !ok {
 			return
 		}
 		q.tried[p] = true

@@ -56,6 +56,13 @@ func TestUnsteadyPortIsNotTakenForNoise(t *testing.T) {
 	}
 }
 
+func TestBothEndsOfASlowPairGetATrial(t *testing.T) {
+	isSlow := func(now float64) bool { return between(6, 9)(now) || spellsFrom(60)(now) }
+	if r, _ := judgeOverTime(t, 8, 4, slowWhen(0.5, onNode1, isSlow)); !slices.Equal(failedAlone(r), []string{"n1"}) {
+		t.Errorf("%v fail, and %v pass", failedAlone(r), r.Good)
+	}
+}
+
 func TestPortThatLagsOnlyUnderLoadIsHeldBack(t *testing.T) {
 	for nodes := 6; nodes <= 12; nodes++ {
 		f := newTimedFabric(nodes, 1+nodes%3, nil)

@@ -32,8 +32,9 @@ func AdvisePlan(c *conclusion.Conclusion, results []record.Result, files []strin
 	counts := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) int { return r.Nodes }))
 	slices.Sort(counts)
 	counts = append(counts, 2*slices.Max(counts), 4*slices.Max(counts))
-	c.Next = fmt.Sprintf("busbw plan --like %s --op %s --nodes %s%s", likeArgument(files), textfmt.ShellQuote(strings.Join(ops, ",")),
-		strings.Join(sliceutil.Map(counts, strconv.Itoa), ","), sizeFlags(results))
+	c.Next = fmt.Sprintf("busbw plan --like %s --op %s --nodes %s%s", textfmt.ShellQuote(likeArgument(files)),
+		textfmt.ShellQuote(strings.Join(ops, ",")),
+		textfmt.ShellQuote(strings.Join(sliceutil.Map(counts, strconv.Itoa), ",")), sizeFlags(results))
 }
 
 // likeArgument returns files as the value of --like, which is a line of CSV.
@@ -41,12 +42,12 @@ func likeArgument(files []string) string {
 	if len(files) > maxListed || slices.Contains(files, "-") {
 		return "DIRECTORY"
 	}
-	return textfmt.ShellQuote(strings.Join(sliceutil.Map(files, func(name string) string {
+	return strings.Join(sliceutil.Map(files, func(name string) string {
 		if strings.ContainsAny(name, ",\"\n") {
 			return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 		}
 		return name
-	}), ","))
+	}), ",")
 }
 
 // sizeFlags returns the flags for the sizes of results, or "" if those are many and irregular.
@@ -60,7 +61,7 @@ func sizeFlags(results []record.Result) string {
 	case len(sizes) > 2 && isGeometric(sizes):
 		return fmt.Sprintf(" -b %s -e %s -f %d", words[0], words[len(words)-1], sizes[1]/sizes[0])
 	case len(sizes) <= maxListed:
-		return " --sizes " + strings.Join(words, ",")
+		return " --sizes " + textfmt.ShellQuote(strings.Join(words, ","))
 	}
 	return ""
 }

@@ -28,7 +28,7 @@ func hooks() []hook {
 	const countWrong = "countWrong() (wrong int64, err error) {"
 	const checkPair = "checkPair(t rdma.Test) (*int64, error) {"
 	const pairStream = "func (k *rank) runStream() error {"
-	const round = "s.start = C.rv_now()"
+	const round = "C.rv_stream_start(s)"
 	const pingpong = "factor := 0.5"
 	const poll = "&& ++polls % 256) {"
 	const ping = "int r = rv_post(&p->qp, &p->send, 1);"
@@ -46,6 +46,7 @@ func hooks() []hook {
 		{"rdma/pair_run.go", round, deviceTest + round},
 		{"rdma/pair_run.go", pingpong, deviceTest + pingpong},
 		{"rdma/verbs_stream.c", include, declare},
+		{"rdma/verbs_stream.c", "if (step < MIN_PAUSE_NS) return 0;", "return 0;"}, // preemption takes no modelled time
 		{"rdma/verbs_stream.c", poll, poll + "modelclock_idle();"},
 		{"rdma/verbs_pingpong.c", include, declare},
 		// The fake copies a short write when it is posted, and the peer polls the memory.

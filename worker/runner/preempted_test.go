@@ -65,8 +65,8 @@ func (p *busyPair) stream(t *testing.T) launch.StreamOutcome {
 
 // sharedCPU returns the cycle of a thread beside one to three other processes, with slices of 1 to 10 ms.
 func sharedCPU(rng *rand.Rand) cycle {
-	slice, others := time.Duration(1+rng.IntN(10))*time.Millisecond, time.Duration(1+rng.IntN(3))
-	return cycle{period: (others + 1) * slice, off: others * slice, phase: time.Duration(rng.Int64N(1e9))}
+	slice, others := time.Duration(1+rng.IntN(10))*time.Millisecond, 1+rng.IntN(3)
+	return cycle{period: time.Duration(others+1) * slice, off: time.Duration(others) * slice, phase: time.Duration(rng.Int64N(1e9))}
 }
 
 func TestBusyCPUNeitherSlowsAPortNorHidesItsStalls(t *testing.T) {
