@@ -12,7 +12,7 @@ import (
 )
 
 // See testdata/preempted for the arguments. Without a pause, the round takes 10 ms.
-func TestOnlyPreemptionBesideAnIdlePortIsUnseen(t *testing.T) {
+func TestUnseenPreemptionOnFakeVerbs(t *testing.T) {
 	program := filepath.Join(t.TempDir(), "preempted")
 	if out, err := exec.Command("gcc", "-o", program, "testdata/preempted/main.c").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
