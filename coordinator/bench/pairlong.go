@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -33,7 +34,11 @@ func (p *PairRounds) measureLongRounds(ctx context.Context, all []record.Result)
 			return t, r, all, err
 		}
 		steps := search.Next(t, r)
-		if time.Now().After(p.Deadline) && (len(steps) > 0 || len(r.Next) > 0) {
+		isLate := time.Now().After(p.Deadline)
+		if isLate && mayStaySlow(r) {
+			r.Good, r.Doubt = nil, "pairs became slower, and the time budget ran out before they were seen to recover"
+		}
+		if isLate && (len(steps) > 0 || len(r.Next) > 0) {
 			r.Notes = append(r.Notes, suspectsLeft)
 			return t, r, all, nil
 		}
@@ -49,6 +54,11 @@ func (p *PairRounds) measureLongRounds(ctx context.Context, all []record.Result)
 		}
 		isStuck = !slices.ContainsFunc(sliceutil.Pointers(all[before:]), isJudged) // the judge would ask for them forever
 	}
+}
+
+// mayStaySlow reports whether only more long rounds could show that a loss has ended.
+func mayStaySlow(r *pairs.Report) bool {
+	return r.HasOpenLoss || r.HasUnsteady() && slices.ContainsFunc(r.Fabric, func(f record.Finding) bool { return f.ID == findingid.Pairs })
 }
 
 // measureLongStep adds the results of a step to all, until the deadline. left counts its rounds and those that follow.

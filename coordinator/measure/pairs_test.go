@@ -3,6 +3,7 @@ package measure
 import (
 	"context"
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/pairs"
 	"busbw/reports/record"
 )
 
@@ -151,6 +153,33 @@ func TestPairsEndEarly(t *testing.T) {
 }
 
 // A device that seems slow is measured again: once if it recovers, and twice if it repeats its time.
+// All pairs become slow during the long rounds. The budget may end before they recover.
+func TestLossOfAllPairsPassesOnlyIfItEndsSoon(t *testing.T) {
+	const testsBefore = 5*3 + 20 // the usual rounds of six nodes, and some long ones
+	for _, c := range []struct {
+		slowTests, good int
+		budget          time.Duration
+	}{{60, 6, time.Hour}, {61, 0, time.Hour}, {1000, 0, 100 * time.Second}, {1000, 0, 3 * time.Minute}} {
+		simulate(t, fmt.Sprint(c.slowTests, " tests, ", c.budget), func(t *testing.T) {
+			sim, o := newCluster(t, 6, 1), newPairOptions(t)
+			o.Time, o.LongRounds, o.Budget, o.StrictBudget = 50*time.Millisecond, pairs.MinLongRounds, c.budget, true
+			sim.Bandwidth = func(_, _, _ int) float64 {
+				if n := sim.Commands[launch.KindStreamStart] - testsBefore; n > 0 && n <= c.slowTests {
+					return simcluster.LineRate / 2
+				}
+				return simcluster.LineRate
+			}
+			out, err := Pairs(t.Context(), setupOn(sim, t.Output()), o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if r := out.Report; len(r.Good) != c.good || r.Verdict() == record.Fail {
+				t.Errorf("%s, and %v pass; want %d to pass, and no failure", r.Verdict(), r.Good, c.good)
+			}
+		})
+	}
+}
+
 func TestPairsRetestSlowDevices(t *testing.T) {
 	for _, c := range []struct {
 		name  string

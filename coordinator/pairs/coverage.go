@@ -24,7 +24,6 @@ func (t *Table) Untested() (gaps []string) {
 
 // untestedRails names each rail that a measured node lacks, and most nodes have.
 func (t *Table) untestedRails() (parts []string) {
-	type port struct{ node, rail int }
 	tested, isMeasured, nodesOnRail := map[port]bool{}, make([]bool, len(t.Nodes)), make([]int, t.Rails)
 	for _, s := range t.Bandwidth {
 		for _, p := range []port{{s.A, s.Rail}, {s.B, s.Rail}} {

@@ -1,7 +1,6 @@
 package pairs
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -68,11 +67,12 @@ func (t *Table) lossChecks(levels []Level, alwaysSlow, failed portSet) (checks [
 	return checks
 }
 
-// losses returns, for each rail that has any, the transfers that were slower than at first throughout so many last rounds. New
+// losses returns, for each rail that has any, the transfers that were slower than at first throughout so many rounds up to last. New
 // routes make as many transfers faster as slower, so a rail must have over odds times as many losses as gains.
-func (c lossCheck) losses(rounds, odds int) [][]repeat {
+func (c lossCheck) losses(rounds, last, odds int) [][]repeat {
 	all := sliceutil.Map(c.transfers, func(tests []Sample) repeat {
 		x := repeat{Sample: tests[0], first: tests[0].Value}
+		tests = tests[:min(len(tests), 1+last*c.perCycle/LongPartners)]
 		x.Value = slices.Max(valuesOf(tests[max(1, len(tests)-rounds/LongPartners*c.perCycle):]))
 		return x
 	})
@@ -117,15 +117,31 @@ func (c lossCheck) lossLimit(x repeat, kept float64, routesMatter bool) float64 
 // flagLasting keeps the ends of lasting losses from passing, and asks for more rounds while a loss may last.
 func (t *Table) flagLasting(r *Report, alwaysSlow, failed portSet) {
 	isNew := func(lost []repeat) bool { return !r.explainsLoss(t.culpritOfLoss(lost)) }
+	var shorter [][]repeat // a loss of over a minute that began before a check still lasts in its sixth round
 	for _, c := range t.lossChecks(r.Levels, alwaysSlow, failed) {
-		throughout, lately := c.losses(lastingRounds, 1), c.losses(LongPartners, chanceFactor)
-		if c.rounds >= lastingRounds {
+		throughout, lately := c.losses(lastingRounds, c.rounds, 1), c.losses(LongPartners, c.rounds, chanceFactor)
+		if c.rounds > lastingRounds { // the loss may have begun during the first rounds
 			c.flag(r, sliceutil.Filter(throughout, isNew))
 		}
-		mayBeWider := c.rounds == lastingRounds && len(throughout) > 0 // if it began during the first of them
-		isOpen := mayBeWider || slices.ContainsFunc(slices.Concat(throughout, lately), isNew)
-		r.needs.lossCheck = isOpen && c.isLatest && c.rounds < 2*lastingRounds
+		r.HasOpenLoss = c.isLatest && c.rounds < 2*lastingRounds && slices.ContainsFunc(slices.Concat(throughout, lately), isNew)
+		shorter = append(shorter, sliceutil.Filter(c.losses(LongPartners, 2*LongPartners, chanceFactor), c.mayOutlastBurst)...)
 	}
+	if lost := slices.Concat(sliceutil.Filter(shorter, isNew)...); len(lost) > 0 {
+		r.addLaterCulprit(t.culpritOfLoss(lost))
+	}
+}
+
+// mayOutlastBurst reports whether more pairs have lost bandwidth than collide, and no test has shown them fast for over a minute.
+func (c lossCheck) mayOutlastBurst(lost []repeat) bool {
+	rail, want := lost[0].Rail, slices.Max(sliceutil.Map(lost, func(x repeat) float64 { return x.want }))
+	pairs := sliceutil.Distinct(sliceutil.Map(lost, func(x repeat) indexPair { return nodesOf(x.Sample) }))
+	isOfAll := tally{slow: len(lost), all: len(c.transfers) / c.Rails}.nearlyAllSlow()
+	isFast := func(s Sample) bool {
+		return s.Rail == rail && s.Value >= want && (isOfAll || slices.Contains(pairs, nodesOf(s)))
+	}
+	sinceFast := sliceutil.Runs(testsOf(c.Long), func(_, next []Sample) bool { return !slices.ContainsFunc(next, isFast) })
+	isLong := func(tests [][]Sample) bool { return len(tests[1:]) > burstTests }
+	return (isOfAll || len(pairs) >= LongPartners) && slices.ContainsFunc(sinceFast, isLong)
 }
 
 // explainsLoss reports whether the report already keeps the nodes of a loss from passing. Suspects do not explain a shared one.
@@ -170,7 +186,7 @@ func (t *Table) culpritOfLoss(lost []repeat) Culprit {
 		Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceMedium, Direction: lost[0].Direction, wasFaster: true,
 		GBps: median(sliceutil.Map(shown, func(x repeat) float64 { return x.Value })),
 		Want: median(sliceutil.Map(shown, func(x repeat) float64 { return x.want })),
-		Why:  []string{fmt.Sprintf("slower than at first throughout %d long rounds", lastingRounds)},
+		Why:  []string{"it became slower, and no long test showed it fast for over a minute"},
 	}
 	if rails := sliceutil.Distinct(sliceutil.Map(lost, func(x repeat) int { return x.Rail })); len(rails) < t.Rails {
 		c.Rails = rails

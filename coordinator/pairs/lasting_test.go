@@ -69,6 +69,21 @@ func TestMinuteOfLoadInTheLongRoundsOnlyWarns(t *testing.T) {
 	}
 }
 
+func TestLossThatEndsPassesOnlyIfItWasShort(t *testing.T) {
+	for name, has := range map[string]func(Sample) bool{"rail": onFirstRail, "every pair": anyPair} {
+		for seed := range seedsOf(60) {
+			rng := rand.New(rand.NewPCG(seed, 7))
+			nodes, rails, from := 6+int(seed%9), 1+rng.IntN(3), 4+35*rng.Float64()
+			for seconds, wantGood := range map[float64]int{10 + 45*rng.Float64(): nodes, 62 + 40*rng.Float64(): 0} {
+				r, _ := judgeOverTime(t, nodes, rails, slowWhen(0.5, has, between(from, from+seconds)))
+				if len(r.Good) != wantGood || failedAlone(r) != nil {
+					t.Errorf("%s of %d × %d, %.0f s from %.0f s: %v pass, and %v fail", name, nodes, rails, seconds, from, r.Good, failedAlone(r))
+				}
+			}
+		}
+	}
+}
+
 func TestUplinkThatBecomesSlowFailsNoNode(t *testing.T) {
 	for seed := range seedsOf(120) {
 		rng := rand.New(rand.NewPCG(seed, 4))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
 )
 
@@ -200,13 +201,10 @@ func (l *locator) portCulprit(k Kind, node int, rails []int, side string, us []i
 
 // latencyEvidence reports whether the latency of a slow port is high too, with a sentence for the report.
 func (l *locator) latencyEvidence(node int, rails []int) (Latency, string) {
-	var mine, all []float64
-	for _, s := range l.t.Latency {
-		all = append(all, s.Value)
-		if (s.A == node || s.B == node) && (len(rails) == 0 || slices.Contains(rails, s.Rail)) {
-			mine = append(mine, s.Value)
-		}
+	isOwn := func(s Sample) bool {
+		return (s.A == node || s.B == node) && (len(rails) == 0 || slices.Contains(rails, s.Rail))
 	}
+	mine, all := valuesOf(sliceutil.Filter(l.t.Latency, isOwn)), valuesOf(l.t.Latency)
 	if len(mine) == 0 {
 		return "", ""
 	}

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -98,10 +99,11 @@ type Report struct {
 	Open    *OpenPairs          `json:"-"`                          // nil if there are none
 	Busy    conclusion.BusyCPUs `json:"-"`
 
-	needs     needs  // see Search
-	slowLater bool   // a part was slow only in a later test
-	partial   bool   // some ports were measured only under contention, or with conflicting results
-	judged    *Table // the samples by which the nodes were judged; nil: all
+	HasOpenLoss bool   `json:"-"` // something is slower than at first, but not yet for long enough
+	needs       needs  // see Search
+	slowLater   bool   // a part was slow only in a later test
+	partial     bool   // some ports were measured only under contention, or with conflicting results
+	judged      *Table // the samples by which the nodes were judged; nil: all
 }
 
 // HoldBusy keeps the nodes from passing whose ports could not be timed.
@@ -316,22 +318,15 @@ func formatGBps(v float64) string {
 }
 
 func formatInts(v []int) string {
-	var s []string
-	for _, n := range slices.Sorted(slices.Values(v)) {
-		s = append(s, fmt.Sprint(n))
-	}
-	return strings.Join(s, ", ")
+	return strings.Join(sliceutil.Map(slices.Sorted(slices.Values(v)), func(n int) string { return fmt.Sprint(n) }), ", ")
 }
 
 // CorrectData is the Want of a finding about a run that failed validation.
 const CorrectData = "correct data"
 
 // namesOf returns the names of the nodes with the given indexes.
-func namesOf(names []string, nodes []int) (out []string) {
-	for _, n := range nodes {
-		out = append(out, names[n])
-	}
-	return out
+func namesOf(names []string, nodes []int) []string {
+	return sliceutil.Map(nodes, func(n int) string { return names[n] })
 }
 
 func listNodes(names []string, of []int) string { return textfmt.List(namesOf(names, of), 4) }

@@ -30,7 +30,6 @@ type LongStep struct {
 // needs is what a report lacks to decide about unsteady parts.
 type needs struct {
 	longRounds int
-	lossCheck  bool            // something is slower than at first, but not yet for long enough
 	trial      [][]record.Pair // see LongStep.Trial; one for each partner
 }
 
@@ -49,7 +48,7 @@ type Search struct {
 // Next returns what to measure before the table is judged again, or nil if r is final.
 func (s *Search) Next(t *Table, r *Report) (steps []LongStep) {
 	switch left := max(s.LongRounds, r.LongRounds()) - s.done; {
-	case r.needs.lossCheck:
+	case r.HasOpenLoss:
 		return s.lossCheck(t, LongPartners)
 	case left > 0:
 		if left > MinLongRounds+LongPartners {

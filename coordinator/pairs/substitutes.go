@@ -20,7 +20,6 @@ func (t *Table) flagSubstitutes(r *Report) {
 	if len(t.substitutes) == 0 {
 		return
 	}
-	type port struct{ node, rail int }
 	measured, down := map[port]bool{}, map[int]int{} // down counts nodes by rail
 	for _, s := range t.Bandwidth {
 		measured[port{s.A, s.Rail}], measured[port{s.B, s.Rail}] = true, true

@@ -133,13 +133,7 @@ const FailedGBps = 1e-6
 func (t *Table) Corrupt() bool { return t.CorruptLine > 0 }
 
 // MedianGBps returns the median of all bandwidth samples.
-func (t *Table) MedianGBps() float64 {
-	all := make([]float64, len(t.Bandwidth))
-	for i := range t.Bandwidth {
-		all[i] = t.Bandwidth[i].Value
-	}
-	return median(all)
-}
+func (t *Table) MedianGBps() float64 { return median(valuesOf(t.Bandwidth)) }
 
 // GPUTest is the kind of copy that a matrix of GPUs measures, where that affects the verdict.
 type GPUTest uint8

@@ -84,10 +84,12 @@ func TestSharedLinksHideNoPort(t *testing.T) {
 
 func TestSharedLinksThatBecomeSlowDoNotPass(t *testing.T) {
 	for seed := range seedsOf(20) {
-		f := newTwoLeaves(seed)
-		r := f.judgeWith(t, 0, product(f.shareOfUplink, slowWhen(0.5, f.crosses, after(float64(2*seed)))))
-		if !r.Found() || failedAlone(r) != nil {
-			t.Errorf("seed %d: %+v", seed, r.Findings())
+		for _, seconds := range []float64{65, 3600} {
+			f, from := newTwoLeaves(seed), float64(2*seed)
+			r := f.judgeWith(t, 0, product(f.shareOfUplink, slowWhen(0.5, f.crosses, between(from, from+seconds))))
+			if !r.Found() || len(r.Good) == len(f.Nodes) || failedAlone(r) != nil {
+				t.Errorf("seed %d, %g s: %+v", seed, seconds, r.Findings())
+			}
 		}
 	}
 }

@@ -39,6 +39,7 @@ func (f *fabric) runWithSpells(t *testing.T, cmd *exec.Cmd, node int, share floa
 }
 
 // TestUnsteadyLink runs busbw pairs on real links with two leaves at 2:1, of which one has half its rate at times.
+// By default, the uplink hides a port for all but about 30 s, in which it may have no spell.
 func TestUnsteadyLink(t *testing.T) {
 	if *unsteadyRuns == 0 {
 		t.Skip("each run takes minutes; use -unsteady 3")
@@ -52,7 +53,7 @@ func TestUnsteadyLink(t *testing.T) {
 		if run%3 == 2 {
 			share, want = 1, nil
 		}
-		cmd, out, errs := clitest.Service(t, append([]string{"pairs", "--bytes", "1M", "--format", "json"}, join...)...)
+		cmd, out, errs := clitest.Service(t, append([]string{"pairs", "--bytes", "1M", "--long-rounds", "48", "--format", "json"}, join...)...)
 		f.inside(t, cmd, linkNodes)
 		began := time.Now()
 		status := clitest.ExitCode(f.runWithSpells(t, cmd, node, share, rand.New(rand.NewPCG(uint64(run), 1))))
