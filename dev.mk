@@ -62,8 +62,8 @@ test-no-namespaces: needs-test ## ci-user where user namespaces are denied, and 
 
 # Each part also runs alone. PARTS=… selects some, with the same table at the end.
 PARTS := race nocgo test-no-namespaces test-histories-more test-deliveries faults test-ssh-outages test-releases \
-  test-large-watch test-large-soak test-large-accept \
-  test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept test-defaults-data rdma-budget \
+  test-long-rest test-e2e-rest test-large-watch test-large-soak test-large-accept \
+  test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept test-defaults-data \
   test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
   test-packages test-image test-dockerfile arm64 test-slurm test-kubernetes test-kubelet page
 .PHONY: test-release
@@ -82,14 +82,35 @@ NORMAL_BUILD := BUSBW_TEST_BINARY=$(CURDIR)/bin/busbw
 test-all: ## the long forms of all tests; as root also those in network namespaces
 	$(MAKE) --keep-going --jobs 1 test-long ci-histories test-e2e
 
-# After make test, AFTER_TEST=1 leaves out the tests that are the same with and without -short. This sets $tests, and $@ to the packages.
+# After make test, AFTER_TEST=1 leaves out the tests that it has run in full. This sets $tests, and $@ to the packages.
 SELECT_LONG = set -ef; list=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),". $$(go list ./...)"); set -- $$list; tests=$$1; shift
+ONLY = $$tests
+SKIP := ^$$
 test-long:
-	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -skip '^TestHistoriesOf' $$(printf '%s\n' "$$@" | grep -v /e2e)
+	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$(ONLY)" -skip '^TestHistoriesOf|$(SKIP)' $$(printf '%s\n' "$$@" | grep -v /e2e)
 
-SKIP :=
 test-e2e:
-	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$$tests" -skip '$(SKIP)' -parallel 6 $(E2E)
+	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$(ONLY)" -skip '$(SKIP)' -parallel 6 $(E2E)
+
+# A pattern for -run or -skip that matches exactly the tests in a list. It ends in \b, because a second make would expand a dollar sign.
+exactly = ^($(subst $() ,|,$(strip $(1))))\b
+
+# CI skips the long forms of these tests, and the two parts below run them. These try many seeds or large clusters.
+LONG_REST := $(call exactly, TestLikeCoversSeededClusters TestWhatIfNeverBeatsItsLinks TestLikeClaimsNoRateFromSmallSizes \
+  TestExtrapolationFromFewerNodes TestMoreBytesAreNotFaster TestMoreNetworkIsNotSlower TestMoreNodesAreNotFaster TestAccuracy \
+  TestHealthyRacksPass TestHealthyRacksPassOnEachAlgorithm TestAutoProfile TestMinutesToAVerdictOnGPUs TestMoreDomainsThanReportedFail \
+  TestRetestOfOneNodeOnASlowSwitch TestManyNodesBehindUplinksFitTheBudget TestRetestOfATray TestOversubscription \
+  TestRandomDipsFailNoPort TestTrafficBetweenNodes TestCollectivesAllocateNothing)
+# These measure on a real clock, one test at a time, and noise makes them measure longer.
+E2E_REST := $(call exactly, TestMachinesWithRDMA TestPairsStreamInGPUMemory TestPairsOfGPUNodesWithoutRDMA TestOversubscribedUplink \
+  TestDefaultAcceptanceNamesAHalfSpeedNode TestRepeatNamesWhatGetsSlower TestAcceptWhenOwnKernelsFail TestAcceptWhenOwnKernelsAreWrong \
+  TestSuggestedRetestRuns TestProfileOfPairsAndCheck)
+.PHONY: test-long-rest test-e2e-rest
+test-long-rest: ## the long forms that CI leaves out
+	$(MAKE) test-long AFTER_TEST=1 ONLY='$(LONG_REST)'
+
+test-e2e-rest: ## the end-to-end tests that CI and make faults leave out (root)
+	$(MAKE) test-e2e ONLY='$(E2E_REST)'
 
 # The packages with goroutines, and those that also have locks or atomics. The tests of cmd/busbw run the program in another process.
 packages_with = $$(grep -rlE --include='*.go' '$(1)' ./collectives ./coordinator ./rdma ./reports ./worker | xargs -n1 dirname | sort -u)
@@ -147,12 +168,23 @@ ci-ptx: ## the PTX in the repository is that of the kernels' source
 ci-histories: ## 60 random histories of each command
 	$(MAKE) test-histories SEEDS=60
 
-ci-e2e: ## the long end-to-end tests, without the slow links of make faults (root)
-	$(MAKE) test-e2e AFTER_TEST=1 SKIP='$(SLOW_LINKS)'
+# The fake node discards what it compiles, so the later steps would compile the tests again.
+.PHONY: ci-test-build ci-long
+ci-test-build:
+	go list -export -deps -test ./... >/dev/null
+	go list -export -deps -tags=quicklimits ./cmd/busbw >/dev/null
+
+ci-long: ## the long forms and the tests that need root, without those of test-long-rest (root)
+	$(MAKE) test-long AFTER_TEST=1 SKIP='$(LONG_REST)'
+
+ci-e2e: ## the long end-to-end tests, without the slow links of make faults and test-e2e-rest (root)
+	$(MAKE) test-e2e AFTER_TEST=1 SKIP='$(SLOW_LINKS)|$(E2E_REST)'
 
 # In TestRateFaults, too, a healthy node meets the built-in limits.
-ci-nodes: ## whole machines: each fault once (root)
-	$(MAKE) test-nodes NODES='-skip TestShippedLimits'
+# test-nodes-rest skips these, so none of them may depend on -all-platforms.
+CI_NODES := $(call exactly, TestHealthy TestFaults TestRateFaults TestUntidySite TestDataBetweenGPUNodes)
+ci-nodes: ## whole machines: healthy, with each fault once, and at an untidy site (root)
+	$(MAKE) test-nodes NODES="-run '$(CI_NODES)'"
 
 ci-rdma: needs-lab ## the laboratory: package rdma, every algorithm, and the program on two machines
 	NICE=0 BUSBW_LAB=1 go test -count=1 -vet=off -timeout 20m -skip 'TestAccept|TestRails|TestBusbw(Oddities|Faults|GPU)|TestBusbw/3_machines' ./rdma/lab
@@ -161,14 +193,16 @@ ci-nccl: ## the newest real NCCL, without the sweeps that plant a winner (microm
 	worker/nccl/realtest/fetch.sh .cache/nccl $(NEWEST_NCCL)
 	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -short -count=1 -vet=off -timeout 20m ./worker/nccl/realtest
 
-ci-race: ## the race detector on the packages that start goroutines
-	$(RACE) $(WITH_GOROUTINES)
+# The tests of these two mostly compute, so only make race has them.
+CI_RACE = $$(echo "$(WITH_GOROUTINES)" | grep -vx -e ./coordinator/plan -e ./worker/gpu)
+ci-race: ## the race detector on most packages that start goroutines
+	$(RACE) $(CI_RACE)
 
 ci-race-measure: ## the race detector on an acceptance, a lost node and the selftest
 	$(RACE) -run '^(TestAcceptNamesAProfile|TestAcceptWithRefusingWorkers|TestSelftest.*)$$' ./coordinator/measure
 
 ci-race-build:
-	go list -race -export -deps -test $(WITH_GOROUTINES) ./coordinator/measure >/dev/null
+	go list -race -export -deps -test $(CI_RACE) ./coordinator/measure >/dev/null
 
 ci-nocgo: ## without cgo, the program compiles and its stubs refuse
 	CGO_ENABLED=0 go vet ./cmd/busbw ./rdma ./worker/gpu ./worker/nccl ./worker/node ./worker/nvml
@@ -235,7 +269,7 @@ test-auto-profile: ## the same against the profile auto (root)
 	$(ALL_PLATFORMS) -run '^TestAutoProfile$$'
 
 test-nodes-rest: ## the other tests of whole machines, on every platform (root)
-	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|^Test(Rate)?Faults$$'
+	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|$(CI_NODES)'
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
 .PHONY: test-defaults test-defaults-accept test-defaults-data test-defaults-small

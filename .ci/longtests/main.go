@@ -1,9 +1,9 @@
-// Command longtests prints the tests that -short may change: a pattern for go test -run, and then their packages.
-// The other tests do the same with and without -short, so CI does not repeat them after make test.
+// Command longtests prints the tests that make test may not run in full: a pattern for go test -run, and then their packages.
+// The other tests do the same with and without -short, for every user and on every machine, so CI does not repeat them.
 //
-// It reads the source below the current directory. A test is listed if it refers to testing.Short through any chain
-// of declarations. Names are not resolved by scope, and a type includes all of its methods, so it errs towards
-// listing too many.
+// It reads the source below the current directory. A test is listed if it refers, through any chain of declarations, to testing.Short,
+// to skiptest.NeedRoot, or to code in a test file that skips or reads the user's ID.
+// Names are not resolved by scope, and a type includes all of its methods, so it errs towards listing too many.
 package main
 
 import (
@@ -39,7 +39,7 @@ func main() {
 	fmt.Printf("^(%s)$\n%s\n", strings.Join(tests, "|"), strings.Join(packages, "\n"))
 }
 
-// longTests returns the sorted names of the tests that refer to testing.Short, and their packages.
+// longTests returns the sorted names of the tests that may not run in full, and their packages.
 func longTests(source fs.FS) (tests, packages []string, err error) {
 	users := graph{}
 	err = fs.WalkDir(source, ".", func(name string, entry fs.DirEntry, err error) error {
@@ -64,7 +64,7 @@ func longTests(source fs.FS) (tests, packages []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	for s := range users.reach(symbol{pkg: "testing", name: "Short"}) {
+	for s := range users.reach(shortMode(), symbol{pkg: module + "/reports/skiptest", name: "NeedRoot"}) {
 		if s.inTest && isTest(s.name) {
 			tests, packages = append(tests, s.name), append(packages, s.pkg)
 		}
@@ -72,6 +72,13 @@ func longTests(source fs.FS) (tests, packages []string, err error) {
 	slices.Sort(tests)
 	slices.Sort(packages)
 	return slices.Compact(tests), slices.Compact(packages), nil
+}
+
+func shortMode() symbol { return symbol{pkg: "testing", name: "Short"} }
+
+// dependsOnHost reports whether a test that calls this function may do less on some machines, or for some users.
+func dependsOnHost(function string) bool {
+	return slices.Contains([]string{"Skip", "Skipf", "SkipNow", "Getuid", "Geteuid"}, function)
 }
 
 func isTest(name string) bool {
@@ -95,6 +102,10 @@ func (g graph) addFile(pkg string, inTest bool, file *ast.File) {
 			switch n := n.(type) {
 			case *ast.Ident:
 				used = symbol{pkg: pkg, name: n.Name}
+			case *ast.CallExpr:
+				if f, ok := n.Fun.(*ast.SelectorExpr); ok && inTest && dependsOnHost(f.Sel.Name) {
+					used = shortMode()
+				}
 			case *ast.SelectorExpr:
 				if x, ok := n.X.(*ast.Ident); ok {
 					used = symbol{pkg: imports[x.Name], name: n.Sel.Name}
@@ -144,8 +155,8 @@ func owner(f *ast.FuncDecl) string {
 	return f.Name.Name
 }
 
-// reach returns s and all symbols that refer to it, directly or not.
-func (g graph) reach(s symbol) map[symbol]bool {
+// reach returns roots and all symbols that refer to them, directly or not.
+func (g graph) reach(roots ...symbol) map[symbol]bool {
 	found := map[symbol]bool{}
 	var visit func(symbol)
 	visit = func(s symbol) {
@@ -156,6 +167,8 @@ func (g graph) reach(s symbol) map[symbol]bool {
 			}
 		}
 	}
-	visit(s)
+	for _, root := range roots {
+		visit(root)
+	}
 	return found
 }

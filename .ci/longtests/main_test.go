@@ -40,3 +40,20 @@ func TestByMain(t *testing.T) {}`)},
 		t.Errorf("packages %v, want %v", packages, want)
 	}
 }
+
+func TestTestsThatDependOnTheHost(t *testing.T) {
+	got, _, err := longTests(fstest.MapFS{
+		"a/a_test.go": {Data: []byte(`package a
+import ("os"; "testing"; "busbw/reports/skiptest")
+func needNoGPU(t *testing.T) { t.Skip() }
+func TestMachine(t *testing.T) { needNoGPU(t) }
+func TestRoot(t *testing.T) { skiptest.NeedRoot(t) }
+func TestUser(t *testing.T) { _ = os.Getuid() }
+func TestSame(t *testing.T) { _ = parse().Skip }`)},
+		"a/a.go": {Data: []byte(`package a
+func parse() options { return decoder.Skip() }`)},
+	})
+	if want := []string{"TestMachine", "TestRoot", "TestUser"}; err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v; want %v", got, err, want)
+	}
+}

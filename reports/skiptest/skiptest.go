@@ -57,7 +57,7 @@ func countTests() (int, error) {
 	return strings.Count(string(names), "\n"), err
 }
 
-// NeedRoot skips a test for other users. It does so in CI too, which runs the quick tests both with and without root.
+// NeedRoot skips a test for other users. It does so in CI too, which repeats such tests as root (.ci/longtests).
 func NeedRoot(t testing.TB) {
 	t.Helper()
 	if os.Geteuid() != 0 {
