@@ -274,7 +274,9 @@ func writePairTables(t *testing.T, dir string) {
 }
 
 // nodeLog returns a log of all_reduce_perf on H100 GPUs at 480 GB/s. Its five sizes end at 2^lastGiB GiB.
-func nodeLog(host string, gpus, lastGiB int) string {
+func nodeLog(host string, gpus, lastGiB int) string { return nodeLogAt(host, gpus, lastGiB, 480) }
+
+func nodeLogAt(host string, gpus, lastGiB int, busbw float64) string {
 	largest := int64(1) << (30 + lastGiB)
 	text := fmt.Sprintf("# Collective test starting: all_reduce_perf\n# nThread 1 nGpus %d minBytes %d maxBytes %d step: 2(factor) "+
 		"warmup iters: 5 iters: 20 validation: 1\n# Using devices\n", gpus, largest>>4, largest)
@@ -282,12 +284,12 @@ func nodeLog(host string, gpus, lastGiB int) string {
 		text += fmt.Sprintf("#  Rank %d Group 0 Pid 7 on %s device %[1]d [0x1%[1]d] NVIDIA H100 80GB HBM3\n", rank, host)
 	}
 	text += "#  size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n"
-	algbw := 480 / (2 * float64(gpus-1) / float64(gpus))
+	algbw := busbw / (2 * float64(gpus-1) / float64(gpus))
 	for size := largest >> 4; size <= largest; size *= 2 {
-		half := fmt.Sprintf("%.1f %.2f 480.00 0", float64(size)/algbw/1e3, algbw)
+		half := fmt.Sprintf("%.1f %.2f %.2f 0", float64(size)/algbw/1e3, algbw, busbw)
 		text += fmt.Sprintf("%d %d float sum -1 %s %s\n", size, size/4, half, half)
 	}
-	return text + "# Out of bounds values : 0 OK\n# Avg bus bandwidth : 480"
+	return text + "# Out of bounds values : 0 OK\n# Avg bus bandwidth : " + fmt.Sprint(busbw)
 }
 
 func writeNodeLogs(t *testing.T, dir string) {

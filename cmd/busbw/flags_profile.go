@@ -39,6 +39,11 @@ func (f *profileFlags) words() (text string) {
 	return text
 }
 
+// named is words with the profile that --network implies, because only a named profile chooses the tests of a run.
+func (f *profileFlags) named() string {
+	return (&profileFlags{name: cmp.Or(f.name, profile.Auto), network: f.network}).words()
+}
+
 // load returns the profile, or nil without the flags. --network alone implies the profile auto.
 func (f *profileFlags) load(errs io.Writer) (p *profile.Profile, err error) {
 	if !f.given() {

@@ -122,6 +122,7 @@ type importer struct {
 	unshown  []record.Result // those of them that the conclusion needs
 	ends     imports.Ends
 	findings []record.Finding
+	verdicts conclusion.Attachments // of checks and acceptances among the files
 	unlisted unlistedChecks
 	unread   error // about the first table of which no row could be read
 	empty    int   // the number of files with nothing to import
@@ -166,6 +167,7 @@ func (im *importer) read(name string) error {
 	}
 	warn(im.errs, text.Warnings)
 	im.ends.Add(text)
+	im.verdicts.Add(text.Attachments)
 	if i := slices.IndexFunc(text.Runs, func(r imports.Run) bool { return r.State == imports.Unreadable }); i >= 0 && im.unread == nil {
 		im.unread = fmt.Errorf("%s:%d: no row of this test's table could be read", text.Name, text.Runs[i].Line)
 	}
@@ -180,7 +182,7 @@ func (im *importer) read(name string) error {
 func (im *importer) show(files []string, output string) error {
 	out, errs, format := im.out, im.errs, im.format
 	verdict.SetStatedLineRates(im.profile, im.shown, im.unshown)
-	loaded := imports.Loaded{Records: slices.Concat(im.shown, im.unshown), Ends: im.ends}
+	loaded := imports.Loaded{Records: slices.Concat(im.shown, im.unshown), Ends: im.ends, Attachments: im.verdicts}
 	loaded.SelectResults()
 	limits := verdict.ByProfile(im.profile, loaded.Results)
 	end, _, _ := verdict.OfFiles(files, loaded, limits) // the input may be results of busbw

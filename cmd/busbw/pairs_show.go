@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +29,13 @@ type pairDocument struct {
 	*pairs.Report
 	Diagnoses []accept.Diagnosis `json:"diagnoses,omitempty"`
 	Pairs     []pairValue        `json:"pairs"`
+}
+
+// tablesDocument is the JSON output for several tables.
+type tablesDocument struct {
+	Verdict    record.Verdict        `json:"verdict"`
+	Conclusion conclusion.Conclusion `json:"conclusion"`
+	Tables     []pairDocument        `json:"tables"`
 }
 
 // pairValue is one measured value.
@@ -61,11 +67,11 @@ func (f *pairFlags) show(out io.Writer, all []verdict.PairTable) (*conclusion.Co
 
 func pairsText(out io.Writer, all []verdict.PairTable) error {
 	for i, e := range all {
-		if e.Table.Title != "" {
+		if e.Table.Title != "" || len(all) > 1 {
 			if i > 0 {
 				fmt.Fprintln(out)
 			}
-			fmt.Fprintf(out, "== %s\n", e.Table.Title)
+			fmt.Fprintf(out, "== %s\n", e.Name)
 		}
 		err := errors.Join(e.Pairs.WriteText(out, e.Table, terminal.Colours(out)), accept.WriteDiagnoses(out, e.Elsewhere),
 			accept.WriteDevices(out, e.Results, e.Alone))
@@ -86,11 +92,14 @@ func pairsText(out io.Writer, all []verdict.PairTable) error {
 			text := textfmt.Printable(fmt.Sprintf("%s  %s %s: %s", strings.ToUpper(string(l.Verdict)), l.Node, what, why))
 			fmt.Fprint(out, terminal.OnScreen(out).WrapLongLines(text+"\n"))
 		}
-		if err := cmp.Or(err, e.End.Write(out)); err != nil {
+		if err != nil {
 			return err
 		}
+		if len(all) > 1 && e.HasOutcome() && e.End.Verdict != record.Pass {
+			fmt.Fprint(out, terminal.OnScreen(out).WrapLongLines("this table: "+textfmt.SanitizeText(e.End.Nodes)+"\n"))
+		}
 	}
-	return nil
+	return verdict.OfPairs(all).Write(out)
 }
 
 func pairsJSON(out io.Writer, all []verdict.PairTable) error {
@@ -108,7 +117,8 @@ func pairsJSON(out io.Writer, all []verdict.PairTable) error {
 	if len(docs) == 1 {
 		return fmtutil.WriteJSON(out, docs[0])
 	}
-	return fmtutil.WriteJSON(out, map[string][]pairDocument{"tables": docs})
+	c := verdict.OfPairs(all)
+	return fmtutil.WriteJSON(out, tablesDocument{Verdict: c.Verdict, Conclusion: *c, Tables: docs})
 }
 
 func pairsJUnit(out io.Writer, all []verdict.PairTable) error {

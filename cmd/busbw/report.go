@@ -84,7 +84,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	if format != fmtutil.HTMLFormat && format != fmtutil.MarkdownFormat {
 		shown = around
 	}
-	shown.Final, shown.Findings = &c, slices.Concat(shown.Findings, attachedLimits(limits, format))
+	shown.Final, shown.Findings = &c, slices.Concat(shown.Findings, measure.MissingGPUFindings(loaded.Records), attachedLimits(limits, format))
 	records := all
 	if format == fmtutil.JSONFormat {
 		records = loaded.Records
@@ -119,7 +119,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	}
 	if len(around.Accepted) > 1 && isTerminalFormat(format) {
 		err = writeEachConclusion(out, around.Accepted, &c)
-	} else if len(loaded.Records) > 0 {
+	} else if len(loaded.Records) > 0 || isTerminalFormat(format) && c.Nodes != "" {
 		err = writeConclusion(out, errs, format, &c)
 	}
 	if err != nil {
@@ -128,12 +128,9 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	return exitError(&c, nil)
 }
 
-// writeEachConclusion writes the conclusion of each acceptance, and that of all files if the others or a profile add to it.
+// writeEachConclusion writes the conclusion of each acceptance, and then that of all files.
 func writeEachConclusion(out io.Writer, accepted []conclusion.Acceptance, ofAll *conclusion.Conclusion) error {
-	all := conclusion.OfEach(accepted)
-	if !slices.ContainsFunc(all, func(c conclusion.Titled) bool { return c.Nodes == ofAll.Nodes && c.Unjudged == ofAll.Unjudged }) {
-		all = append(all, conclusion.Titled{Title: "all files", Conclusion: *ofAll})
-	}
+	all := append(conclusion.OfEach(accepted), conclusion.Titled{Title: "all files", Conclusion: *ofAll})
 	for _, c := range all {
 		fmt.Fprint(out, "\n", c.Title, ":")
 		if err := c.Write(out); err != nil {

@@ -30,6 +30,7 @@ type runFlags struct {
 	loadedProfile *profile.Profile // nil without --profile
 	machineGPUs   int              // of this machine, if --local or its default has several nodes
 	testFlags     string           // see testFlagsOf
+	unscopedFlags string           // the same without --scope
 }
 
 func runCommand() *cobra.Command {
@@ -95,7 +96,8 @@ If no limit of --profile would apply, its limits choose what the flags leave ope
 NCCL variables such as NCCL_ALGO and NCCL_IB_HCA apply: see busbw help nccl-variables.
 
 Exit status: 0 success; 1 error, or --min matches no result; 2 usage error; 3 validation failed,
---min or a limit of --profile was missed, or with --soak something got slower or failed.`
+--min or a limit of --profile was missed, a node lacks GPUs of --profile, or with --soak something
+got slower or failed.`
 }
 
 // resolve completes the flags from the environment, validates them and builds the request.
@@ -117,15 +119,15 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	}
 	f.noteEarlyEnd(errs, fl)
 	f.testFlags, f.NamesScopes = testFlagsOf(fl), fl.Changed("scope")
+	f.unscopedFlags = testFlagsOf(fl, "scope")
 	return nil
 }
 
 func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
-	if f.loadedProfile, err = f.profile.load(errs); err != nil {
+	if err := f.loadProfile(errs); err != nil {
 		return err
 	}
-	f.ForProfile = f.loadedProfile != nil
 	if err := f.resolve(cmd.Flags(), errs); err != nil {
 		return err
 	}

@@ -13,6 +13,16 @@ import (
 	"busbw/reports/record"
 )
 
+// loadProfile reads --profile and --network. The latter alone says nothing about GPUs.
+func (f *runFlags) loadProfile(errs io.Writer) (err error) {
+	f.loadedProfile, err = f.profile.load(errs)
+	f.ForProfile = f.loadedProfile != nil
+	if f.profile.name != "" {
+		f.NamedProfile = f.loadedProfile
+	}
+	return err
+}
+
 // freedom returns what the flags leave to the profile, or nil if it may not choose. --min is meant for the tests of the flags.
 func (f *runFlags) freedom(fl *pflag.FlagSet) *measure.Freedom {
 	if f.profile.name == "" || f.MinGBps > 0 {

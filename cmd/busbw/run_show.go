@@ -18,7 +18,6 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
-	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/sliceutil"
@@ -30,30 +29,25 @@ import (
 // any.
 func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) error {
 	interrupted := errors.Is(end, context.Canceled)
+	lacksGPUs := measure.MissingGPUFindings(got.Incidents) != nil
 	switch {
 	case interrupted && got.Stored.Records == 0:
 		return measure.ErrInterrupted
-	case len(got.Results) == 0:
+	case len(got.Results) == 0 && !lacksGPUs:
 		return end
 	}
-	if f.MinGBps > 0 { // a resumed run may have measured nothing, and its stored results have the earlier minimum
+	if f.MinGBps > 0 && len(got.Results) > 0 { // a resumed run may have measured nothing, and its stored results have the earlier minimum
 		got.Results[len(got.Results)-1].Minimum = f.MinGBps
 	}
 	verdict.SetStatedLineRates(f.loadedProfile, got.Results)
 	limits := verdict.ByProfile(f.loadedProfile, got.Results)
-	c := verdict.OfResults(got.Results, imports.Ends{}, limits)
-	var changes verdict.Changes
-	if got.Drift != nil {
-		changes = verdict.AddChanges(&c, got.Drift)
-	}
-	verdict.AddPacketLoss(&c, got.Incidents)
-	verdict.MarkEnd(&c, end)
+	c, changes := verdict.OfRun(got, limits, end)
 	c.SweepWith(f.cluster.withLauncher(f.onSameRanks("sweep")))
 	verdict.AdvisePlan(&c, got.Results, []string{got.Stored.Path})
 	hasNoOtherStep := c.Next == "" || f.machineGPUs > 1 // the next step of a trial is always the whole machine
-	if note, command := f.wholeNode(got.Results); note != "" {
-		c.Note = strings.TrimSuffix(note+"; "+c.Note, "; ")
-		if c.OK() {
+	if note, command := f.wholeNode(got.Results); command != "" && !lacksGPUs {
+		c.Note = strings.Trim(note+"; "+c.Note, "; ")
+		if c.OK() && got.Obstacle.Remedy == "" {
 			c.Next = command + f.profile.words()
 		}
 	}
@@ -63,13 +57,17 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	if f.memoryReport != 0 {
 		c.Cost = compare.CostOfRun(got.Results)
 	}
-	c.Next = f.next(c.Next, got, end)
+	if !lacksGPUs { // nothing is worth resuming or repeating before the repair
+		c.Next = f.next(c.Next, got, end)
+	}
 	if err := f.print(out, errs, got, &c, limits, changes); err != nil {
 		return err
 	}
 	switch {
 	case interrupted:
 		end = fmt.Errorf("interrupted: to continue, repeat the command with --resume %s", textfmt.ShellQuote(got.Stored.Path))
+	case lacksGPUs:
+		return errFound
 	case end == nil && !c.Found && !record.HasWrongData(got.Results):
 		end = failed(got.Results)
 	}
@@ -108,7 +106,7 @@ func (f *runFlags) wholeNode(results []record.Result) (note, command string) {
 	}
 	command = fmt.Sprintf("busbw run -g %d --engine nccl -e 8G", f.machineGPUs)
 	if nodes < 2 {
-		return "this run used busbw's own engine; --engine nccl measures as nccl-tests does", command
+		return "", command
 	}
 	used := "none"
 	if slices.ContainsFunc(results, func(r record.Result) bool { return r.InGPU() }) {
@@ -126,7 +124,7 @@ func (f *runFlags) print(
 	if f.format == fmtutil.NCCLFormat {
 		err = render.WriteNCCLTests(out, got.Results, f.outputOptions())
 	} else {
-		a := conclusion.Attachments{Findings: limits.Findings, Final: c}
+		a := conclusion.Attachments{Findings: slices.Concat(measure.MissingGPUFindings(got.Incidents), limits.Findings), Final: c}
 		err = render.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), a)
 	}
 	if err == nil && isTerminalFormat(f.format) { // the tables list only what does not pass
@@ -192,6 +190,13 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 		general = f.command("sweep") + verdict.PeerSweepFlags
 	case general == conclusion.NextNetwork:
 		return withSetting(conclusion.WithoutMNNVL, again)
+	case general == verdict.NextByProfile && f.cluster.isLocal():
+		general = "busbw run" + f.profile.named()
+	case general == verdict.NextByProfile:
+		general = f.onSameNodes("run") + f.profile.named()
+	case strings.HasPrefix(general, conclusion.NextScopes):
+		quoted := strings.TrimPrefix(general, conclusion.NextScopes)
+		general = strings.TrimSpace(f.command("run")+" "+f.unscopedFlags) + fmt.Sprintf(" --min %g --scope %s", f.MinGBps, quoted)
 	case general == "":
 		general = "busbw report --plot " + textfmt.ShellQuote(got.Stored.Path) + f.profile.words()
 	}
@@ -200,10 +205,10 @@ func (f *runFlags) next(general string, got measure.Outcome, end error) string {
 
 // testFlagsOf returns the given flags that repeat a run's tests over another path. They leave out where it runs, its files,
 // and --min, which is for the path that it took.
-func testFlagsOf(fl *pflag.FlagSet) string {
+func testFlagsOf(fl *pflag.FlagSet, without ...string) string {
 	var joining cobra.Command
 	new(clusterFlags).add(&joining)
-	ofOneRun := []string{"local", "min", "output", "resume", "trace", "output_file"}
+	ofOneRun := append([]string{"local", "min", "output", "resume", "trace", "output_file"}, without...)
 	return givenFlags(fl, func(name string) bool { return !slices.Contains(ofOneRun, name) && joining.Flags().Lookup(name) == nil })
 }
 

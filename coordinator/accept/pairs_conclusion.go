@@ -185,6 +185,20 @@ func fabricClause(f *record.Finding) string {
 	return "the pairs are far below the line rate"
 }
 
+// FailedNodes returns the nodes that the conclusion of a pair test names as failed.
+func (in *Input) FailedNodes() []string {
+	var failed []string
+	if in.belowLimit() == "" || record.Worst(in.Findings) == record.Fail {
+		failed, _, _ = in.classifyNotPassed(in.Pairs.Good, in.Table.Nodes)
+	}
+	for _, f := range in.Findings {
+		if f.Verdict == record.Fail && !isFailedRun(f) && f.Node != "" {
+			failed = textfmt.AppendUnique(failed, f.Node)
+		}
+	}
+	return failed
+}
+
 // classifyNotPassed sorts the nodes of all that are not in good by their worst finding: fail, warn or any other.
 func (in *Input) classifyNotPassed(good, all []string) (failed, suspected, unknown []string) {
 	byNode := map[string][]record.Finding{}
@@ -304,6 +318,9 @@ func (in *Input) speedText() string {
 	}
 	if r, v := in.largestAllReduce(); r != nil {
 		s = append(s, fmt.Sprintf("global %s %s GB/s over %d nodes at %s", r.Op, textfmt.PreciseRate(v), r.Nodes, profile.Size(r.Bytes)))
+		if r.InGPU() && r.Engine == record.NativeEngine {
+			s[len(s)-1] += " (native engine, not NCCL)"
+		}
 	}
 	return strings.Join(s, "; ")
 }

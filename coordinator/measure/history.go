@@ -150,7 +150,7 @@ func Repetitions(stored []record.Result) (logs []*drift.Log) {
 		switch {
 		case r.Verb == record.WatchVerb:
 			run = ""
-		case r.Verb != record.RunVerb || r.Planned > 0 || IsPacketLoss(&r):
+		case r.Verb != record.RunVerb || r.Planned > 0 || isOfWholeRun(&r):
 			continue
 		}
 		if byRun[run] == nil {

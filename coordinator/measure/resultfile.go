@@ -69,8 +69,8 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 	}
 	r = &resultFile{StoredFile: StoredFile{Path: resume}, w: w, seen: map[string]bool{}}
 	r.count(stored)
-	// Packet loss is none of the planned results. The other incidents are those of a soak, whose verdict needs them.
-	r.stored = slices.DeleteFunc(stored, func(k record.Result) bool { return IsPacketLoss(&k) })
+	// These are none of the planned results. The other incidents are those of a soak, whose verdict needs them.
+	r.stored = slices.DeleteFunc(stored, func(k record.Result) bool { return isOfWholeRun(&k) })
 	for _, k := range r.stored {
 		r.seen[launch.ResultKey(k)] = k.Error == ""
 	}

@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -28,6 +29,8 @@ type RunOptions struct {
 	Counts         []int               // of nodes, ascending; several make the run a series, which excludes Repeat
 	MinGBps        float64             // stored with the results, for their conclusion
 	ForProfile     bool                // a profile will judge the results, so they record the network
+	NamedProfile   *profile.Profile    // with ForProfile: the one whose GPUs the nodes must have; may be nil
+	Obstacle       Obstacle            // set by Choice.Apply
 	Freedom        *Freedom            // with ForProfile: what the profile may choose; nil: nothing
 	NamesScopes    bool                // the user has named the scopes, so the results record those that are skipped
 	Repeat         time.Duration       // repeat for this long; 0: measure once
@@ -41,6 +44,7 @@ type Outcome struct {
 	Incidents []record.Result // the records of the file that are not measurements
 	Stored    StoredFile
 	Drift     *drift.Report // set only with Repeat
+	Obstacle  Obstacle      // why the profile could not choose a test
 	Profile   string        // after a run without one: a profile that has limits for these GPUs, or ""
 }
 
@@ -58,6 +62,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	if len(file.stored) > 0 {
 		id = file.stored[0].Run // a resumed run keeps its ID
 	}
+	var missingGPUs []record.Result
 	err = s.withCluster(ctx, id, func(l *launcher) error {
 		if o.isSeries() && slices.Max(o.Counts) > len(l.members) {
 			return fmt.Errorf("--nodes needs %d workers, but the cluster has %d", slices.Max(o.Counts), len(l.members))
@@ -68,9 +73,13 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		if len(file.stored) > 0 {
 			l.resumeOrder(slices.MaxFunc(file.stored, func(a, b record.Result) int { return a.Nodes - b.Nodes }).Hosts)
 		}
-		o, err := l.followProfile(ctx, o.withSeriesScopes(), file)
-		if err != nil {
-			return err
+		o = o.withSeriesScopes()
+		if o.ForProfile {
+			_, topologies := l.findHardware(ctx, file)
+			missingGPUs = l.missingGPUs(o.NamedProfile, topologies)
+			if o, err = l.followProfile(ctx, o, topologies, file.stored); err != nil {
+				return err
+			}
 		}
 		s.printNotes(o.Request.Notes)
 		l.adoptDefaults(ctx, o.Request)
@@ -92,6 +101,8 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		}
 		return cmp.Or(err, l.storeLosses(file))
 	})
+	err = cmp.Or(err, file.storeMissingGPUs(missingGPUs))
+	out.Obstacle = o.Obstacle
 	out.Results, out.Stored, out.Incidents = file.withNetwork(out.Results), file.StoredFile, file.incidents
 	return out, err
 }

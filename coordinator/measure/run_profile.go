@@ -33,6 +33,8 @@ type Choice struct {
 	Request *bench.Request // nil: the run measures what its flags say
 	GPUs    int            // per node; 0: the nodes and ranks stay
 	Note    string         // for the user; "" if a limit applies anyway
+
+	Obstacle Obstacle
 }
 
 // ChooseForMachine chooses before the workers of a local run start, because their number depends on the choice. s has one node with
@@ -51,23 +53,21 @@ func ChooseForMachine(ctx context.Context, s Setup, o RunOptions, trial []launch
 
 // Apply returns the options for the chosen test.
 func (c Choice) Apply(o RunOptions) RunOptions {
-	o.Request, o.Freedom = new(*cmp.Or(c.Request, o.Request)), nil
+	o.Request, o.Freedom, o.Obstacle = new(*cmp.Or(c.Request, o.Request)), nil, c.Obstacle
 	if c.Note != "" {
 		o.Request.Notes = append(slices.Clip(o.Request.Notes), c.Note)
 	}
 	return o
 }
 
-// followProfile has the results record the hardware, and returns the options for the test that the profile chooses, if it may.
-func (l *launcher) followProfile(ctx context.Context, o RunOptions, file *resultFile) (RunOptions, error) {
-	if !o.ForProfile {
-		return o, nil
-	}
-	_, topologies := l.findHardware(ctx, file)
+// followProfile returns the options for the test that the profile chooses, if it may.
+func (l *launcher) followProfile(
+	ctx context.Context, o RunOptions, topologies []record.Topology, stored []record.Result,
+) (RunOptions, error) {
 	if o.Freedom == nil {
 		return o, nil
 	}
-	choice, err := l.chooseTest(ctx, o, topologies, nil, file.stored)
+	choice, err := l.chooseTest(ctx, o, topologies, nil, stored)
 	l.Ranks = cmp.Or(choice.GPUs, l.Ranks)
 	return choice.Apply(o), err
 }
@@ -108,32 +108,35 @@ func (l *launcher) chooseTest(
 	o.Request = new(*o.Request)
 	o.fitScopes(trial)
 	asked := candidate{req: o.Request, nodes: trial, path: onNCCL, isAsked: true}
-	if len(c.limitTests(trial)) == 0 || o.Request.OnNCCL() && c.isJudged(asked) {
+	if len(c.limitTests(trial)) == 0 {
+		return Choice{Obstacle: lackOfLimits()}, nil
+	}
+	if o.Request.OnNCCL() && c.isJudged(asked) {
 		return Choice{}, nil
 	}
 	if c.abilities, err = l.surveyOnce(ctx, nodes, cmp.Or(c.OnNCCL, o.Request)); err != nil {
-		return c.decline(err.Error()), ctx.Err()
+		return c.decline(obstacleOfError(err)), ctx.Err()
 	}
 	if asked.path = c.pathOf(o.Request, trial); c.isJudged(asked) {
 		return Choice{}, nil
 	}
-	why := ""
+	var first Obstacle
 	for _, try := range c.candidates(asked) {
 		if c.narrow(try, 0).req == nil {
 			continue
 		}
 		chosen, obstacle := l.fitCandidate(ctx, &c, try)
 		switch {
-		case obstacle != "":
-			why = cmp.Or(why, obstacle)
+		case obstacle.Why != "":
+			first = cmp.Or(first, obstacle)
 		case c.continues(chosen, stored):
 			return c.choose(chosen), nil
 		}
 	}
-	if len(stored) > 0 && why == "" {
+	if len(stored) > 0 && first.Why == "" {
 		return Choice{}, nil
 	}
-	return c.decline(cmp.Or(why, "none is for these nodes and flags")), ctx.Err()
+	return c.decline(cmp.Or(first, c.obstacleOfGPUs(topologies))), ctx.Err()
 }
 
 // surveyOnce returns the abilities of the members, from a launch that does not count.
@@ -148,21 +151,24 @@ func (l *launcher) surveyOnce(ctx context.Context, nodes []launch.Node, req *ben
 }
 
 // fitCandidate narrows a candidate to the tests that the nodes can run, or returns why there are none.
-func (l *launcher) fitCandidate(ctx context.Context, c *chooser, try candidate) (chosen candidate, obstacle string) {
-	if why := c.obstacle(try); why != "" {
-		return try, why
+func (l *launcher) fitCandidate(ctx context.Context, c *chooser, try candidate) (chosen candidate, obstacle Obstacle) {
+	if obstacle = c.obstacle(try); obstacle.Why != "" {
+		return try, obstacle
 	}
 	var room bench.GPURoom
 	if c.Sizes && try.path != nativeInHost {
 		var err error
 		if room, err = l.findGPURoom(ctx, try.nodes, try.req); err != nil {
-			return try, err.Error()
+			return try, obstacleOfError(err)
 		}
 	}
 	if chosen = c.narrow(try, room.Buffers); chosen.req == nil {
-		return try, fmt.Sprintf("their sizes do not fit in %d MiB of GPU memory", room.Total>>20)
+		return try, Obstacle{
+			Why:    fmt.Sprintf("their sizes do not fit in %d MiB of GPU memory", room.Total>>20),
+			Remedy: "end other processes on the GPUs, or choose a profile for these GPUs (busbw profile list)",
+		}
 	}
-	return chosen, ""
+	return chosen, Obstacle{}
 }
 
 func (c *chooser) limitTests(nodes []launch.Node) (tests []profile.Collective) {
@@ -172,19 +178,9 @@ func (c *chooser) limitTests(nodes []launch.Node) (tests []profile.Collective) {
 	return tests
 }
 
-// obstacle returns why some node cannot use a candidate's path, or "".
-func (c *chooser) obstacle(try candidate) string {
-	for i, can := range c.abilities {
-		if why, _ := obstacleOf(can, try.path, try.req.Memory, c.abilities[0].NCCL); why != "" {
-			return c.nodes[i].Host + ": " + why
-		}
-	}
-	return ""
-}
-
 // pathOf returns the path that a request takes on some nodes.
 func (c *chooser) pathOf(req *bench.Request, nodes []launch.Node) dataPath {
-	hasGPUs := launch.Ranks(nodes) <= launch.Ranks(c.nodes) && c.obstacle(candidate{req: req, path: nativeInGPU}) == ""
+	hasGPUs := launch.Ranks(nodes) <= launch.Ranks(c.nodes) && c.obstacle(candidate{req: req, path: nativeInGPU}).Why == ""
 	switch {
 	case req.OnNCCL():
 		return onNCCL
@@ -362,8 +358,10 @@ func (c *chooser) choose(chosen candidate) Choice {
 	return choice
 }
 
-func (c *chooser) decline(why string) Choice {
-	return Choice{Note: fmt.Sprintf("the limits of profile %s do not choose the test: %s", textfmt.OneLine(c.fitted.Name), why)}
+func (c *chooser) decline(obstacle Obstacle) Choice {
+	why := cmp.Or(obstacle.Why, "none is for these nodes and flags")
+	note := fmt.Sprintf("the limits of profile %s do not choose the test: %s", textfmt.OneLine(c.fitted.Name), why)
+	return Choice{Note: note, Obstacle: obstacle}
 }
 
 // fittingProfile names a profile for the nodes of a run that the native engine has made on GPUs, or returns "".

@@ -2,7 +2,9 @@ package verdict
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
@@ -22,6 +24,8 @@ type PairJudge struct {
 	measure.PairOptions
 	Invocation accept.Invocation
 	IsGiven    func(flag string) bool // nil: no flag was given
+
+	mainTest *PairTable // see judgeSupplement
 }
 
 // PairTable is a judged table with its diagnoses and its conclusion.
@@ -30,6 +34,9 @@ type PairTable struct {
 	Unmeasured, Alone []record.Finding // about nodes without results, and about each node's own devices
 	Why, Elsewhere    []accept.Diagnosis
 	End               conclusion.Conclusion
+	Name              string // tells it from other tables
+
+	isSupplement bool // see mainTestOf
 }
 
 // Measured concludes pair tests that have just run. end is the error that ended them early, if any.
@@ -46,12 +53,24 @@ func (f *PairJudge) Measured(got measure.PairResult, end error) PairTable {
 
 // Parsed judges the tables of existing measurements.
 func (f *PairJudge) Parsed(g *parse.Input) (all []PairTable, err error) {
-	for _, t := range g.Tables {
-		e, err := f.judgeStored(t, g.Records[t])
-		if err != nil {
+	all = make([]PairTable, len(g.Tables))
+	mainTests := sliceutil.Map(g.Tables, func(t *pairs.Table) int { return mainTestOf(g, t) })
+	for i, t := range g.Tables {
+		if mainTests[i] >= 0 {
+			continue
+		}
+		if all[i], err = f.judgeStored(t, g.Records[t]); err != nil {
 			return nil, err
 		}
-		all = append(all, e)
+		all[i].nameFailedAcceptance(g.Files[t])
+	}
+	for i, t := range g.Tables {
+		if mainTests[i] >= 0 {
+			if all[i], err = f.judgeSupplement(t, g.Records[t], &all[mainTests[i]]); err != nil {
+				return nil, err
+			}
+		}
+		all[i].Name = tableName(g, i)
 	}
 	last := &all[len(all)-1]
 	last.Pairs.Notes = append(last.Pairs.Notes, g.Notes...)
@@ -60,6 +79,15 @@ func (f *PairJudge) Parsed(g *parse.Input) (all []PairTable, err error) {
 	}
 	f.checkMinimumsApply(all)
 	return all, nil
+}
+
+// tableName returns the title of table i, after its file if there are several.
+func tableName(g *parse.Input, i int) string {
+	name, file := g.Tables[i].Title, g.Files[g.Tables[i]]
+	if hasSeveralFiles := g.Files[g.Tables[0]] != g.Files[g.Tables[len(g.Tables)-1]]; hasSeveralFiles {
+		name = strings.Trim(file+": "+name, ": ")
+	}
+	return cmp.Or(textfmt.Printable(name), fmt.Sprint("table ", i+1))
 }
 
 // judgeStored judges a table by the flags, and by the limits that its records hold. It has none unless busbw measured it.
@@ -71,6 +99,9 @@ func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTa
 		ratio, line := l.Oversubscription, l.LineGBps
 		l = t.Limit
 		l.Oversubscription, l.LineGBps = ratio, line
+	}
+	if f.mainTest != nil {
+		f.mainTest.inform(&l)
 	}
 	var note string
 	if !t.GPUs {
@@ -157,23 +188,8 @@ func explainStored(records []record.Result, p *profile.Profile) (e PairTable, ok
 	f.Profile = p
 	f.addFlags(p.Flags())
 	e, err = f.judgeStored(t, records)
+	e.Name = "run " + textfmt.SanitizeCell(records[0].Run)
 	return e, err == nil
-}
-
-// OfPairs returns the conclusion of the first table that fails. If there is none, it is that of the first that is not OK, or
-// else does not pass, or else has a gap, or else of the first.
-func OfPairs(all []PairTable) *conclusion.Conclusion {
-	for _, leads := range []func(e PairTable) bool{
-		func(e PairTable) bool { return e.End.Verdict == record.Fail },
-		func(e PairTable) bool { return !e.End.OK() },
-		func(e PairTable) bool { return e.End.Verdict != record.Pass },
-		func(e PairTable) bool { return e.End.Unjudged != "" },
-	} {
-		if i := slices.IndexFunc(all, leads); i >= 0 {
-			return &all[i].End
-		}
-	}
-	return &all[0].End
 }
 
 // AllFindings returns the findings of the pairs, of the unmeasured nodes and of the devices. There is at least one.

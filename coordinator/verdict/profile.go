@@ -18,6 +18,7 @@ type Limits struct {
 	Notes    []string // what the limits assume about the hardware
 
 	profile      *profile.Profile
+	obstacle     string   // why a run could not measure what the limits are for; "" if unknown
 	beyondMemory []string // the limits whose sizes were asked for, but do not fit the GPUs
 }
 
@@ -76,7 +77,9 @@ func (l Limits) Met() (met Limits) {
 
 // conclude adds the outcome to a conclusion.
 func (l Limits) conclude(c *conclusion.Conclusion) {
-	if l.Name != "" {
+	if l.obstacle != "" && !l.JudgedAny() {
+		c.MarkNoLimit(l.Name, l.obstacle)
+	} else if l.Name != "" {
 		c.CheckProfile(l.Name, l.Findings)
 	}
 	if len(l.beyondMemory) > 0 {

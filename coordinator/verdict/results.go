@@ -20,6 +20,7 @@ func OfResults(results []record.Result, ends imports.Ends, limits Limits) conclu
 	conclusion.CheckStoredMinimum(&c, results)
 	limits.conclude(&c)
 	addNCCL(&c, results, ends)
+	noteNativeEngine(&c, results)
 	return c
 }
 

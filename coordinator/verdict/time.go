@@ -78,6 +78,7 @@ func AddHistory(c *conclusion.Conclusion, records []record.Result) (changes []Ch
 		changes = append(changes, AddChanges(c, log.Judge()))
 	}
 	AddPacketLoss(c, records)
+	addMissingGPUs(c, records)
 	markStoredEnd(c, records)
 	return changes
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strings"
 
 	"busbw/collectives"
 	"busbw/reports/curve"
@@ -29,8 +30,9 @@ func (v inversion) String() string {
 // It replaces Note, so call it before adding to that.
 func (c *Conclusion) SweepWith(command string) {
 	if c.inversion.flags != "" {
+		general := c.inversion.String()
 		c.inversion.command = command
-		c.Note = c.inversion.String()
+		c.Note = strings.Replace(c.Note, general, c.inversion.String(), 1)
 	}
 }
 

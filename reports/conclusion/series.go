@@ -47,10 +47,13 @@ func withoutSmallerCounts(results []record.Result, measurements []record.Measure
 
 func onNodes(nodes int) string { return "on " + textfmt.Count(nodes, "node") }
 
-// nameAmong is nameOf with the node count, if m is of a run or log and others have another.
+// nameAmong is nameOf with the node count, or else the run or log, if others have another.
 func nameAmong(m *record.Measurement, all []*record.Measurement) string {
 	if mayBeInSeries(&m.Result) && slices.ContainsFunc(all, func(other *record.Measurement) bool { return other.Nodes != m.Nodes }) {
 		return nameOf(m) + " " + onNodes(m.Nodes)
+	}
+	if slices.ContainsFunc(all, func(other *record.Measurement) bool { return other.Run != m.Run }) {
+		return nameOf(m) + runSuffix(m, commonPrefix(sliceutil.Map(all, func(m *record.Measurement) string { return m.Run })))
 	}
 	return nameOf(m)
 }

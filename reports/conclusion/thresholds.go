@@ -5,97 +5,15 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
-// CheckMinimum requires every operation to reach minimum GB/s in every scope and on every node count, with its best size and algorithm.
-// It compares the busbw, or the payload rate of link tests. The outcome goes into the speed line, where source names
-// the threshold. If no result has a bandwidth, the conclusion is incomplete.
-func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, source string) (missed bool) {
-	type place struct {
-		op, scope, engine, hosts, unit string
-		count                          string // in a series
-	}
-	isSeries := IsSeries(results)
-	best := map[place]float64{}
-	var order, withoutRate []place
-	measurements := record.Measurements(results)
-	for i := range measurements {
-		m := &measurements[i]
-		rate, ok := m.Busbw()
-		if m.LinkTest() && strings.HasSuffix(m.Op, naming.Bandwidth) {
-			rate, ok = m.Algbw()
-		}
-		p := place{op: m.Op, scope: m.Scope, engine: m.Engine, unit: joinWords("GB/s", perText(m))}
-		if isSeries {
-			p.count = onNodes(m.Nodes)
-		}
-		if !ok && m.HasStandardScope() && !slices.Contains(withoutRate, p) {
-			withoutRate = append(withoutRate, p)
-		}
-		if !ok || m.IsPrediction() || IsSoakProbe(&m.Result) {
-			continue
-		}
-		if m.LinkTest() {
-			p.hosts = strings.Join(m.Hosts, " - ")
-		}
-		if _, had := best[p]; !had {
-			order = append(order, p)
-		}
-		best[p] = max(best[p], rate)
-	}
-	if len(order) == 0 {
-		if len(results) > 0 {
-			c.MarkUnmatched(source, minimum, "no result has a bandwidth")
-		}
-		return false
-	}
-	var skipped []string
-	for _, p := range withoutRate {
-		if _, judged := best[p]; !judged {
-			skipped = textfmt.AppendUnique(skipped, textfmt.Words(p.op, p.scope, p.count))
-		}
-	}
-	if skipped != nil {
-		c.AddUnjudged(fmt.Sprintf("%s for %s, where no result has a bandwidth", source, textfmt.Some(skipped)))
-	}
-	below, worst := 0, place{}
-	for _, p := range order {
-		if best[p] >= minimum {
-			continue
-		}
-		below++
-		if below == 1 || best[p] < best[worst] {
-			worst = p
-		}
-	}
-	if below == 0 {
-		c.Speed += fmt.Sprintf("; meets %s %s GB/s", source, textfmt.PreciseRate(minimum))
-		return false
-	}
-	where := textfmt.Words(worst.scope, worst.count)
-	if worst.hosts != "" {
-		where = textfmt.SanitizeNode(worst.hosts)
-	}
-	want, got := textfmt.Distinct(minimum, best[worst])
-	text := fmt.Sprintf("MISSED %s %s GB/s: %s reaches %s %s, %s less",
-		source, want, joinWords(textfmt.SanitizeCell(worst.op), where), got, worst.unit, textfmt.Percent(1-best[worst]/minimum))
-	if below > 1 {
-		text += fmt.Sprintf("; %d of %d are below it", below, len(order))
-	}
-	c.Speed = text
-	c.markMissed(NextCheck)
-	c.Fail(fmt.Sprintf("below %s %s GB/s", source, want))
-	return true
-}
-
 // markMissed records a missed limit. next is the step that finds its cause, unless c has one already.
 func (c *Conclusion) markMissed(next string) {
 	c.Found = true
-	if slices.Contains([]string{"", nextRun, NextNetwork, NextWholeLog}, c.Next) {
+	if slices.Contains([]string{"", nextRun, NextNetwork, NextWholeLog}, c.Next) || strings.HasPrefix(c.Next, NextScopes) {
 		c.Next = next
 	}
 }
@@ -117,7 +35,10 @@ func (c *Conclusion) MarkUnmatched(source string, gbps float64, why string) {
 // CheckStoredMinimum judges each run by the --min that its results record.
 func CheckStoredMinimum(c *Conclusion, results []record.Result) {
 	for _, run := range runsWithMinimum(results) {
-		c.CheckMinimum(run, run[len(run)-1].Minimum, "--min")
+		missed := c.CheckMinimum(run, run[len(run)-1].Minimum, "--min")
+		if missed && len(run) < len(results) {
+			c.Speed += " (run " + textfmt.SanitizeCell(run[0].Run) + ")"
+		}
 	}
 }
 
@@ -148,7 +69,7 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 	judged := len(below) + len(warned) + len(with(record.Pass))
 	name := "profile " + textfmt.SanitizeCell(profile)
 	if judged == 0 {
-		c.AddUnjudged("no limit of " + name + " could be checked")
+		c.MarkNoLimit(profile, c.whyNoLimit(open))
 		return false
 	}
 	if len(open) > 0 {
@@ -163,7 +84,7 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 			text += fmt.Sprintf("; %d of %d limits are missed", n, judged)
 		}
 		c.markMissed(NextAccept)
-		c.Fail("misses a limit of " + name)
+		c.Fail("misses a limit of " + name + NodesOf(below))
 	case len(warned) > 0:
 		text = fmt.Sprintf("%s gives %s: %s", name, textfmt.Count(len(warned), "warning"), describeFinding(&warned[0]))
 		hasCause := c.Behind != "" && c.Next != "" && !c.Slow
@@ -176,6 +97,24 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 	}
 	c.Speed = strings.TrimPrefix(c.Speed+"; "+text, "; ")
 	return len(below) > 0
+}
+
+// MarkNoLimit says that a profile has judged nothing. why may be "".
+func (c *Conclusion) MarkNoLimit(profile, why string) {
+	text := "no limit of profile " + textfmt.SanitizeCell(profile) + " could be checked: " + textfmt.SanitizeText(why)
+	c.AddUnjudged(strings.TrimSuffix(text, ": "))
+}
+
+// whyNoLimit sets the first test that was not judged beside the first condition under which it would be.
+func (c *Conclusion) whyNoLimit(open []record.Finding) string {
+	if hasFailedTest := c.Failed() && !c.Found; hasFailedTest || len(open) == 0 {
+		return ""
+	}
+	needs, _, _ := strings.Cut(open[0].Want, "; or ")
+	if needs == "" {
+		return describeFinding(&open[0])
+	}
+	return "the test was " + open[0].Subject + "; a limit needs " + needs
 }
 
 // meetLimits adds to the first line that no limit of a profile was missed, unless that line has a failure.
@@ -203,11 +142,17 @@ func describeTests(found []record.Finding) string {
 	var tests []string
 	for _, same := range sliceutil.GroupBy(found, func(f record.Finding) string { return f.Subject }) {
 		test := strings.ReplaceAll(textfmt.Sanitize(same[0].Subject, 120), ",", "")
-		named := sliceutil.Filter(same, func(f record.Finding) bool { return f.Node != "" })
-		if nodes := sliceutil.Map(named, func(f record.Finding) string { return textfmt.SanitizeNode(f.Node) }); len(nodes) > 0 {
-			test += " (" + textfmt.Some(sliceutil.Distinct(nodes)) + ")"
-		}
-		tests = append(tests, test)
+		tests = append(tests, test+NodesOf(same))
 	}
 	return textfmt.List(tests, maxTests)
+}
+
+// NodesOf names the nodes of findings in parentheses after a space, or returns "".
+func NodesOf(found []record.Finding) string {
+	named := sliceutil.Filter(found, func(f record.Finding) bool { return f.Node != "" })
+	if len(named) == 0 {
+		return ""
+	}
+	nodes := sliceutil.Map(named, func(f record.Finding) string { return textfmt.SanitizeNode(f.Node) })
+	return " (" + textfmt.Some(sliceutil.Distinct(nodes)) + ")"
 }

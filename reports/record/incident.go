@@ -15,7 +15,7 @@ type Incident struct {
 	Kind  IncidentKind `json:"kind"`
 	Nodes []string     `json:"nodes,omitempty"`
 
-	// These are of NodesDropped and PacketLoss: Fail if there is evidence against the node, and what to do.
+	// These are of NodesDropped, GPUsMissing and PacketLoss: Fail if there is evidence against the node, and what to do.
 	Verdict Verdict `json:"verdict,omitempty"`
 	Remedy  string  `json:"remedy,omitempty"`
 }
@@ -32,6 +32,7 @@ const (
 	NodesBack    IncidentKind = "back"        // the workers of Nodes answer again
 	NodesDropped IncidentKind = "dropped"     // the command went on without Nodes
 	NodesBusy    IncidentKind = "busy"        // a watch never found Nodes idle, so it did not test them
+	GPUsMissing  IncidentKind = "lacks_gpus"  // Nodes have fewer GPUs than the profile of a run
 	PacketLoss   IncidentKind = "packet_loss" // TCP lost packets on the link of one node, or between two
 	EndedEarly   IncidentKind = "ended"       // an error or a signal ended the command
 )

@@ -55,8 +55,13 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 	g := &collector{failures: map[string]string{}, perf: &perfLogs{}, records: map[*pairs.Table][]record.Result{}}
 	var unknown []string
 	var last error
+	fileOf := map[*pairs.Table]string{}
 	for _, name := range files {
+		before := len(g.tables)
 		err := g.readFile(name, stdin)
+		for _, t := range g.tables[before:] {
+			fileOf[t] = name
+		}
 		if errors.Is(err, ErrNoTable) || errors.Is(err, pairs.ErrNoPairs) {
 			unknown, last = append(unknown, name), err
 			continue
@@ -72,7 +77,10 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", names[0], err)
 	}
-	if len(g.results) > 0 && len(g.records) == 0 { // a log without results belongs to a failed run
+	if len(g.records) > 0 { // beside its pair tests, busbw's other results form no table
+		g.results = slices.DeleteFunc(g.results, func(r record.Result) bool { return !r.IsImported() || r.Scope == pairs.Scope })
+	}
+	if len(g.results) > 0 { // a log without results belongs to a failed run
 		unknown = slices.DeleteFunc(unknown, func(name string) bool {
 			if namesPair(name) {
 				g.results = append(g.results, record.Result{Run: name, Error: cmp.Or(g.failures[name], "no result in its log")})
@@ -81,7 +89,7 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 			return false
 		})
 	}
-	if len(g.results) > 0 && len(g.records) == 0 { // without pair tests, look for two-node runs
+	if len(g.results) > 0 { // look for two-node runs
 		runs := FromRuns(g.results, g.cuts...)
 		g.tables, g.notes = append(runs.Tables, g.tables...), append(g.notes, runs.Notes...)
 	}
@@ -93,7 +101,7 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 		return nil, g.noPairs(fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests in %s",
 			names[0], pairs.ErrNoPairs, textfmt.Count(len(files), "file")))
 	}
-	return &Input{Tables: g.tables, Records: g.records, Notes: g.notes, Skipped: unknown}, nil
+	return &Input{Tables: g.tables, Records: g.records, Files: fileOf, Notes: g.notes, Skipped: unknown}, nil
 }
 
 // listFiles returns the named files, and those that the named directories and their subdirectories stand for.
@@ -127,6 +135,7 @@ func listFiles(names []string) ([]string, error) {
 type Input struct {
 	Tables  []*pairs.Table                   // at least one
 	Records map[*pairs.Table][]record.Result // behind each table that busbw measured itself, with the incidents
+	Files   map[*pairs.Table]string          // of each table that comes from a single file
 	Notes   []string                         // what was left out of a file, or assumed
 	Skipped []string                         // the files without pairs
 }

@@ -1,0 +1,52 @@
+package verdict
+
+import (
+	"slices"
+
+	"busbw/coordinator/measure"
+	"busbw/coordinator/pairs"
+	"busbw/coordinator/pairs/parse"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// mainTestOf returns the index of the table that has judged the ports, if t holds the few rounds on NCCL with which the same
+// acceptance supplements it. Otherwise it returns -1.
+func mainTestOf(g *parse.Input, t *pairs.Table) int {
+	own := g.Records[t]
+	if len(own) == 0 || !isOfAcceptance(own[0]) || pairs.KindOf(own).Engine != record.NCCLEngine {
+		return -1
+	}
+	return slices.IndexFunc(g.Tables, func(other *pairs.Table) bool {
+		_, isMainFile := measure.ReportBeside(g.Files[other])
+		records := g.Records[other]
+		return isMainFile && len(records) > 0 && records[0].Run == own[0].Run && pairs.KindOf(records).Engine != record.NCCLEngine
+	})
+}
+
+// judgeSupplement judges such rounds as the acceptance did. The limits of ports are not for them: they are only compared with each other.
+func (f *PairJudge) judgeSupplement(t *pairs.Table, records []record.Result, main *PairTable) (PairTable, error) {
+	own := *f
+	own.MinGBps, own.MinBothGBps, own.Profile, own.mainTest = 0, 0, nil, main
+	e, err := own.judgeStored(t, records)
+	e.isSupplement = true
+	return e, err
+}
+
+// inform adds what a main test has established to the limits of its supplement.
+func (e *PairTable) inform(l *pairs.Limits) {
+	l.UnlikeRails = e.Results[0].NICSlots != nil
+	if pairs.KindOf(e.Results).Link == record.LinkVerbs && len(e.Pairs.Levels) > 0 {
+		l.PortsTested, l.Shared = !e.Pairs.Levels[0].TooFewNodes(), e.Pairs.Sharing
+	}
+}
+
+// nameFailedAcceptance keeps good pairs from clearing nodes that did not pass their acceptance. file holds the table.
+func (e *PairTable) nameFailedAcceptance(file string) {
+	for _, a := range acceptancesBeside([]string{file}, e.Results) {
+		if c := a.Conclusion(); e.End.OK() && (!c.OK() || a.Verdict == record.Unknown) {
+			addGaps(&e.End, "the other tests of the acceptance, which did not pass")
+			e.End.Next = "busbw report " + textfmt.ShellQuote(file)
+		}
+	}
+}
