@@ -226,13 +226,13 @@ func TestAGridFindsTheGainOfOneVariable(t *testing.T) {
 	}
 }
 
-// Tree wins at 128 MiB, the only size. The simulated NCCL follows no rule for it, as if it had not loaded the plugin.
+// Tree wins at both sizes. The simulated NCCL follows no rule for them, as if it had not loaded the plugin.
 func TestLinesReplaceAnUnusableTunerFile(t *testing.T) {
-	want := regexp.MustCompile(`(?s)export NCCL_ALGO.*use the printed shell lines.*risk: sizes below 128 MiB and above 128 MiB`)
+	want := regexp.MustCompile(`(?s)export NCCL_ALGO.*use the printed shell lines.*risk: sizes below 96 MiB and above 128 MiB`)
 	for _, lacksPlugin := range []bool{false, true} {
 		t.Chdir(t.TempDir())
 		screen := plantedSweepOn(t, tunableCluster{simulatedH100s(2), lacksPlugin},
-			"--join 10.0.0.1 --secret-file key --engine nccl --env NCCL_ALGO=Tree --sizes 128M --output sweep")
+			"--join 10.0.0.1 --secret-file key --engine nccl --env NCCL_ALGO=Tree --sizes 96M,128M --output sweep")
 		tried, _ := filepath.Glob("sweep/confirm-tuner-*")
 		if !want.MatchString(screen) || len(tried) != 1 {
 			t.Fatalf("lacks the plugin: %t; tried %q\n%s", lacksPlugin, tried, screen)

@@ -55,23 +55,23 @@ func (s *SweepResult) readConfirmation(t *compare.Tuning) error {
 	return t.Confirm(c.files[0].results, c.files[1].results)
 }
 
-// fallBack advises the lines instead of a tuner file that cannot be used. It also keeps lines that an earlier release
+// fallBack advises the lines instead of a tuner file that cannot be used. It also keeps advice that an earlier release
 // has measured, or that sweep would become incomplete.
 func (s *SweepResult) fallBack(t *compare.Tuning) error {
-	file := t.Advice
-	if file.Fallback() == nil {
+	preferred := t.Advice
+	if preferred.Fallback() == nil {
 		return nil
 	}
-	t.Advice = file.Fallback()
+	t.Advice = preferred.Fallback()
 	if err := s.readConfirmation(t); err != nil {
 		return err
 	}
-	onlyLinesAreMeasured := file.Outcome == compare.Pending && t.Advice.Outcome != compare.Pending
+	onlyFallbackIsMeasured := preferred.Outcome == compare.Pending && t.Advice.Outcome != compare.Pending && !t.Advice.IsUnusable()
 	switch {
-	case file.IsUnusable():
-		t.Warnings = append(t.Warnings, "a tuner file would change only the measured sizes, but it could not be confirmed: "+file.Why)
-	case !onlyLinesAreMeasured:
-		t.Advice = file
+	case preferred.IsUnusable():
+		t.Warnings = append(t.Warnings, "a tuner file would change only the measured sizes, but it could not be confirmed: "+preferred.Why)
+	case !onlyFallbackIsMeasured:
+		t.Advice = preferred
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (s *sweep) confirm(ctx context.Context, began time.Time) error {
 	if t == nil {
 		return err
 	}
-	if err := s.measureAdvice(ctx, t, began); err != nil || t.Advice.Fallback() == nil {
+	if err := s.measureAdvice(ctx, t, began); err != nil || t.Advice.Setting != 0 || t.Advice.Fallback() == nil {
 		return err
 	}
 	if t, err = s.unmeasuredAdvice(); t == nil || t.Advice.Setting == 0 {

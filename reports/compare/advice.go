@@ -37,7 +37,7 @@ type Advice struct {
 	Resume    string   `json:"-"`                 // the command that measures it; the caller sets it
 
 	Cost    *SettingCost `json:"cost,omitempty"`    // from the fresh launches once there are any
-	Risk    string       `json:"risk,omitempty"`    // of the lines, at sizes that were not measured
+	Risk    string       `json:"risk,omitempty"`    // at sizes that were not measured
 	Caution string       `json:"caution,omitempty"` // a safeguard that it removes, or a tuner that it displaces
 	// MeanGain is Gain by the launches' means. It is set only if stalls take most of a confirmed gain.
 	MeanGain *Entry `json:"mean_gain,omitempty"`
@@ -56,7 +56,8 @@ type Advice struct {
 const ownTuner = "busbw"
 
 // Advise sets t.Advice, unless the baseline is the best. It prefers the lines, which need no plugin, unless the tuner
-// file avoids their loss or their Risk, or gains more than the margin over them.
+// file avoids their loss or the Risk of a forced choice, or gains more than the margin over them. After a sweep of one size, the
+// file would match a single byte count, so it is advised only if no lines can be.
 func (t *Tuning) Advise(trials []Trial) {
 	if t.Cures != nil { // speed comes second
 		return
@@ -93,10 +94,14 @@ func (t *Tuning) Advise(trials []Trial) {
 	}
 	// The file has no use if most of the gain is from variables that it cannot express.
 	replacesLines := sliceutil.All(t.Settings[best].changed, isChoiceVariable) || lead >= -math.Log1p(t.Margin)
+	forcesChoice := slices.ContainsFunc(t.Settings[best].changed, isChoiceVariable)
+	file.Risk = exactRulesRisk(file.rules)
 	switch {
+	case file.won != nil && best != 0 && hasOneSize(trials[0].Results):
+		t.Advice, lines.fallback = lines, file
 	case file.won != nil && (best == 0 || lead > needed):
 		t.Advice = file
-	case file.won != nil && lines.Risk != "" && replacesLines:
+	case file.won != nil && lines.Risk != "" && forcesChoice && replacesLines:
 		t.Advice, file.fallback = file, lines
 	case best != 0:
 		t.Advice = lines
@@ -111,7 +116,7 @@ func (t *Tuning) adviseLines() *Advice {
 	best := t.bestSetting()
 	return &Advice{
 		Setting: best, Lines: t.Settings[best].Lines, Outcome: Pending, Caution: t.Settings[best].caution,
-		Risk: t.unmeasuredRisk(best), Cost: t.Settings[best].Cost, baselineCost: t.Settings[0].Cost,
+		Risk: t.unmeasuredRisk(), Cost: t.Settings[best].Cost, baselineCost: t.Settings[0].Cost,
 		peak: t.largestText(func(_ *Band, e *Entry) bool { return e.Setting == best && e.Verdict == Faster }),
 		loss: t.largestText(func(_ *Band, e *Entry) bool { return e.Setting == best && e.Verdict == Slower }),
 	}

@@ -81,7 +81,7 @@ func (t *Tuning) leanerText(a *Advice, cost *SettingCost) (text string) {
 			most = change
 			own := slices.DeleteFunc(slices.Clone(s.Lines), func(l string) bool { return slices.Contains(t.Settings[0].Lines, l) })
 			subject := fmt.Sprintf("%s is as fast at every measured size, within %s, and", t.label(i), textfmt.Percent(t.Margin))
-			text = joinClauses(change.text(subject)+": "+textfmt.Printable(strings.Join(own, " && ")), t.unmeasuredRisk(i))
+			text = joinClauses(change.text(subject)+": "+textfmt.Printable(strings.Join(own, " && ")), t.unmeasuredRisk())
 		}
 	}
 	return text

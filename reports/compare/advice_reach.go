@@ -9,7 +9,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// NCCL_ALGO and NCCL_PROTO hold for every size, and what wins at one end of the curve can lose badly at the other.
+// A variable holds for every size, and what wins at one end of the curve can lose badly at the other.
 // A tuner file changes only the sizes that were measured.
 
 // minVeryLarge is the size from which a sweep shows the peak bandwidth of a choice. In published results of H100
@@ -26,11 +26,8 @@ func changedVariables(baseline, setting []record.Result) []string {
 
 func isChoiceVariable(name string) bool { return slices.Contains(choiceVariables, name) }
 
-// unmeasuredRisk names the sizes at which a setting forces an algorithm or a protocol without evidence, or returns "".
-func (t *Tuning) unmeasuredRisk(setting int) string {
-	if !slices.ContainsFunc(t.Settings[setting].changed, isChoiceVariable) {
-		return ""
-	}
+// unmeasuredRisk names the sizes at which a setting would apply without evidence, or returns "".
+func (t *Tuning) unmeasuredRisk() string {
 	from, to := int64(0), int64(minVeryLarge) // what every table covers
 	for _, bands := range sliceutil.Runs(t.Bands, func(a, b Band) bool { return a.Head == b.Head }) {
 		if bands = sliceutil.Filter(bands, func(b Band) bool { return b.To > 0 }); bands != nil {
@@ -47,11 +44,29 @@ func (t *Tuning) unmeasuredRisk(setting int) string {
 	if ends == nil {
 		return ""
 	}
-	return "risk: sizes " + textfmt.And(ends) + " were not measured, and a forced algorithm or protocol can be much slower there"
+	return "risk: sizes " + textfmt.And(ends) + " were not measured, and can be much slower"
 }
 
-// Fallback returns the lines that the tuner file was preferred to only for their Risk, or nil. They are the advice
-// where no tuner file can be used.
+// hasOneSize reports whether all results with data are for the same size.
+func hasOneSize(results []record.Result) bool {
+	sizes := map[int64]bool{}
+	for i := range results {
+		if r := &results[i]; r.Bytes > 0 {
+			sizes[r.RequestedBytes()] = true
+		}
+	}
+	return len(sizes) == 1
+}
+
+// exactRulesRisk returns the risk of a tuner file without any range, or "". A job's messages rarely have a round size.
+func exactRulesRisk(rules []tunedRange) string {
+	if slices.ContainsFunc(rules, func(r tunedRange) bool { return r.from < r.to }) {
+		return ""
+	}
+	return "risk: each rule matches exactly one byte count, so sweep more sizes around it"
+}
+
+// Fallback returns the lines or the tuner file that a was preferred to only for their Risk, or nil.
 func (a *Advice) Fallback() *Advice { return a.fallback }
 
 // IsUnusable reports whether the nodes lack the plugin for a tuner file, or their NCCL did not load it.

@@ -19,7 +19,9 @@ func TestAdviceStaysWithinTheMeasuredSizes(t *testing.T) {
 		{"NCCL_ALGO", 32 << 10, 256 << 20, "1 -"},
 		{"NCCL_ALGO", 33 << 10, 256 << 20, "0 -"},
 		{"NCCL_ALGO", 32 << 10, 255 << 20, "0 -"},
-		{"NCCL_MAX_CTAS", 64 << 10, 128 << 10, "1 -"},
+		{"NCCL_MAX_CTAS", 64 << 10, 128 << 10, "1 64 128"},
+		{"NCCL_MAX_CTAS", 32 << 10, 256 << 20, "1 -"},
+		{"CUDA_DEVICE_MAX_CONNECTIONS", 64 << 10, 256 << 20, "1 64"},
 		{"NCCL_PROTO NCCL_BUFFSIZE", 64 << 10, 128 << 10, "1 64 128"},
 		{"NCCL_PROTO NCCL_BUFFSIZE", 8, 128 << 10, "1 128"},
 	} {
@@ -38,6 +40,25 @@ func TestAdviceStaysWithinTheMeasuredSizes(t *testing.T) {
 		expectListed(t, c.variables, c.want, a.Setting, numbersOf(a.Risk))
 		if !strings.Contains(sweep.Conclude().Advice, a.Risk) || a.Setting == 0 && a.Fallback().Risk == "" {
 			t.Errorf("%+v: %+v", c, sweep.Conclude())
+		}
+	}
+}
+
+func TestOneSizeGetsATunerFileOnlyForUnsafeLines(t *testing.T) {
+	for unsafe, want := range map[bool]string{false: "1 25 25", true: "0 -"} {
+		trials := []Trial{steadyTrial("Ring", 10), steadyTrial("Tree", 12)}
+		trials[1].Unsafe = unsafe
+		for _, trial := range trials {
+			recordtest.Modify(trial.Results, func(r *record.Result) {
+				r.Bytes, r.Config, r.Limit = 25<<20, stringMap{"NCCL_ALGO": trial.Name}, nil
+			})
+		}
+		sweep := mustTune(t, trials, nil)
+		sweep.Advise(trials)
+		a := sweep.Advice
+		expectListed(t, "the setting and its risk", want, a.Setting, numbersOf(a.Risk))
+		if advice := sweep.Conclude().Advice; a.Risk == "" || !strings.Contains(advice, a.Risk) {
+			t.Errorf("no risk in %q", advice)
 		}
 	}
 }

@@ -58,9 +58,9 @@ func TestCostOfASweep(t *testing.T) {
 		"a gain that costs": {[]Trial{costing(steadyTrial("New", 12), 800, 3)}, "800 500 3.00 2.00"},
 		"a free gain":       {[]Trial{costing(steadyTrial("New", 12), 500, 2)}, "-"},
 		"as fast as the advice": {[]Trial{costing(steadyTrial("New", 12), 800, 2), costing(steadyTrial("Lean", 11.9), 600, 2)},
-			"800 500 2.0 600 800"},
-		"only memory differs":   {[]Trial{costing(steadyTrial("Ring", 10), 400, 2), costing(steadyTrial("Ring", 10), 300, 2)}, "2.0 300 500"},
-		"a quicker start":       {[]Trial{costing(steadyTrial("Ring", 10), 500, 1)}, "2.0 1.00 2.00"},
+			"800 500 2.0 600 800 101"},
+		"only memory differs":   {[]Trial{costing(steadyTrial("Ring", 10), 400, 2), costing(steadyTrial("Ring", 10), 300, 2)}, "2.0 300 500 101"},
+		"a quicker start":       {[]Trial{costing(steadyTrial("Ring", 10), 500, 1)}, "2.0 1.00 2.00 101"},
 		"leaner, but slower":    {[]Trial{costing(steadyTrial("Lean", 9), 300, 2)}, "300 500"},
 		"leaner, but it stalls": {[]Trial{stalling}, "300 500"},
 	} {

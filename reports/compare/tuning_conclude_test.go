@@ -30,7 +30,7 @@ func TestKnownConclusionsOfSweeps(t *testing.T) {
 		"which a file uses":  {func(s *Tuning) { s.Settings[1].Unsafe, s.Advice = true, &Advice{} }, "unknown|||11||"},
 		"beside other lines": {func(s *Tuning) { s.Settings[1].Unsafe, s.Advice = true, &Advice{Setting: 2} }, "unknown||12|11 50.0 101||"},
 		"lines without Advise": {func(s *Tuning) { s.One, s.Settings[1].Lines = []Choice{{Setting: 1}}, []string{"77"} },
-			"pass||11 50.0 101 40.0 102|||77"},
+			"pass||11 50.0 101 40.0 102 102|||77"},
 	} {
 		sweep := sweepOfBands(bandWith(judgedEntry(Faster, 0.5), judgedEntry(Same, 0)), bandWith(judgedEntry(Slower, -0.4), judgedEntry(Same, 0)))
 		sweep.Bands[0].Winner = 1

@@ -49,7 +49,7 @@ func (t *Tuning) concludeCure(c *conclusion.Conclusion) {
 	if others := t.Cures[1:]; len(others) > 0 {
 		c.Advice += "; so did those of " + textfmt.Some(sliceutil.Map(others, t.label))
 	}
-	c.Note = joinClauses(cure.caution, t.unmeasuredRisk(t.Cures[0]))
+	c.Note = joinClauses(cure.caution, t.unmeasuredRisk())
 	if t.breaksJobs(t.Cures[0]) {
 		c.Note = joinClauses(c.Note, "NCCL_ALGO "+unsafeText)
 	}
