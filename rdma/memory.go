@@ -88,6 +88,9 @@ func (d *Device) RegisterGPU(m GPUMemory) (*Region, error) {
 		if errors.Is(err, syscall.EFAULT) || errors.Is(err, syscall.EINVAL) {
 			err = fmt.Errorf("%w (nvidia_peermem is not loaded)", err)
 		}
+		if errors.Is(err, syscall.ENOMEM) {
+			err = fmt.Errorf("%w (the space for mapping GPU memory may be full: see BAR1 in nvidia-smi -q)", err)
+		}
 		if err != nil {
 			return nil, Refusal{{naming.DMABuf, asDMABuf}, {naming.PeerMemory, err}}
 		}

@@ -68,6 +68,8 @@ func TestLogResultsAndCheckNameTheSameHost(t *testing.T) {
 		"via NET/IB/0/GDRDMA":                 "via NET/IB/0",
 		"via NET/IB/1/GDRDMA":                 "via NET/Socket/0",
 		"via NET/Libfabric/0/GDRDMA":          "via NET/Libfabric/0",
+		"via NET/IBext_v8/0/GDRDMA":           "via NET/IB/0/GDRDMA",
+		"Using network NCCL RDMA Plugin v9":   "Using network NCCL RDMA Plugin v8",
 		"via P2P/CUMEM":                       "via SHM/direct/direct",
 		fmt.Sprintf(ports, "[1]mlx5_1:1/IB "): fmt.Sprintf(ports, ""),
 	} {

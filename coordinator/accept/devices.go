@@ -121,7 +121,7 @@ func judgeDevices(p *profile.Profile, results []record.Result) (out []judgedDevi
 			key = modelOf(r) // a transfer must work in any slot
 		}
 		alike := peersOf(r, key)
-		f, ok := deviceFinding(p, r, alike)
+		f, ok := deviceFinding(p, r, alike, like.lineRateOf(r))
 		if !ok {
 			continue
 		}
@@ -207,7 +207,7 @@ func devicesOf(r *record.Result) (tested record.Device, others []record.Device) 
 	}
 }
 
-func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f record.Finding, ok bool) {
+func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers, line record.LineRate) (f record.Finding, ok bool) {
 	for _, t := range deviceTests {
 		if t.op == r.Op {
 			f.ID, ok = t.id, true
@@ -255,9 +255,10 @@ func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers) (f r
 	case limit != nil:
 		limit.SetExpected(&f)
 		p.WarnIfNear(limit, v, &f)
-	case r.Limit != nil && straggler.LoopbackRate.Slow(v, r.Limit.GBps):
+	case line.GBps > 0 && straggler.LoopbackRate.Slow(v, line.GBps):
 		f.Verdict, f.Remedy = record.Warn, remedy
-		f.Want = fmt.Sprintf("at least %.0f %% of the port's %.0f Gb/s", straggler.LoopbackRate.Limit(100), 8*r.Limit.GBps)
+		f.Want = fmt.Sprintf("at least %.0f %% of the %s's %.0f Gb/s",
+			straggler.LoopbackRate.Limit(100), textfmt.SanitizeText(cmp.Or(line.NarrowedBy, "port")), 8*line.GBps)
 	case peers.isTooSmall():
 		f.Want = fmt.Sprintf("no limit is known, and too few such devices to compare (%d)", len(peers.gbps))
 	case peers.isNoisy():

@@ -179,6 +179,7 @@ func (f *fault) checksOf(p *problem, harmless map[string]bool) (out []record.Fin
 // diagnoseCulprit returns the diagnosis of a culprit of the pair tests, or nil if no rule is for it.
 func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *diagnosis {
 	d := &diagnosis{culprit: new(*c), gbps: c.GBps, healthyGBps: in.typical(c), hostGBps: in.hostGBps(c), checks: checks}
+	d.peerSettings = in.index().commonSettings
 	usesPorts := !c.OneMachine && !c.GPUs && c.Down == ""
 	switch {
 	case c.Wrong: // the rules explain only low bandwidth
@@ -333,15 +334,15 @@ func (in *Input) tcpLimit() tcpLimit {
 	return limitForRDMA
 }
 
-// expectedGBps returns the rate that a device should reach: its line rate if known, otherwise the higher of its
-// peers' median and the profile's limit.
+// expectedGBps returns the rate that a device should reach: the highest of its line rate, its peers' median and the
+// profile's limit, but no more than its port's rate.
 func (in *Input) expectedGBps(d *judgedDevice) float64 {
-	if d.result.Limit != nil {
-		return d.result.Limit.GBps
-	}
-	want := d.peerGBps
+	want := max(d.peerGBps, d.result.LineRate().GBps)
 	if l := in.Profile.DeviceLimit(d.result); l != nil {
 		want = max(want, l.Value())
+	}
+	if port := d.result.Limit; port != nil {
+		return min(want, port.GBps)
 	}
 	return want
 }

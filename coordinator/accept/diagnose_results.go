@@ -7,7 +7,6 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
@@ -63,7 +62,7 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 				Because: []string{fmt.Sprintf("%s %s of %s takes %.0f %% longer from GPU memory than from host memory over the same NICs",
 					dev.Scope, dev.Op, profile.Size(dev.Bytes), 100*(slow/fast-1))},
 				Not: []string{"not the network: host memory is fast over it"},
-				Do:  gpuDirectRemedy(conclusion.PeerSettingsOf(in.Findings))}
+				Do:  gpuDirectRemedy(in.index().commonSettings)}
 			if dev.Scope == record.DeviceScope && len(dev.Hosts) == 1 {
 				d.Node = dev.Hosts[0]
 			}

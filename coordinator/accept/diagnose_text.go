@@ -58,7 +58,8 @@ func (d *diagnosis) text() (cause, remedy string) {
 		}
 		return "probably the PCIe slot: " + d.slotsText(), d.deviceRemedy()
 	case tuning:
-		return findingid.Of(d.check.ID).Nature.Tuning, cmp.Or(d.check.Remedy, slowDeviceRemedy(d.peerSettings))
+		remedy = cmp.Or(d.check.Remedy, slowDeviceRemedy(d.peerSettings))
+		return findingid.Of(d.check.ID).Nature.Tuning, d.test.withGuestRemedy(d.peerSettings, remedy)
 	case insideNode:
 		if d.culprit != nil {
 			return "the device, its slot or its path to memory: the port is slow in loopback too", d.deviceRemedy()
@@ -152,11 +153,12 @@ func (d *diagnosis) slotsText() string {
 }
 
 func (d *diagnosis) deviceRemedy() string {
-	if d.slowAlike == 0 {
-		return slowDeviceRemedy(d.peerSettings)
+	remedy := slowDeviceRemedy(d.peerSettings)
+	if d.slowAlike > 0 {
+		remedy = fmt.Sprintf("all %d devices of this type are slow, so check what they have in common: "+
+			"BIOS settings, PCIe speed and width under load, %s", d.slowAlike, deviceSettings(d.peerSettings))
 	}
-	return fmt.Sprintf("all %d devices of this type are slow, so check what they have in common: "+
-		"BIOS settings, PCIe speed and width under load, %s", d.slowAlike, deviceSettings(d.peerSettings))
+	return d.test.withGuestRemedy(d.peerSettings, remedy)
 }
 
 // measured states the measurement that was slow.

@@ -36,10 +36,12 @@ func (p gpuPair) device(gpu string) record.Device {
 	return from
 }
 
-// addPeerSuspects adds to the remedy for a bad copy between GPUs what the checks of its node have not ruled out.
+// addPeerSuspects adds to the remedy for bad peer-to-peer traffic what the checks of its node have not ruled out.
 func (d *judgedDevice) addPeerSuspects(s conclusion.PeerSettings) {
 	switch f := &d.finding; {
-	case d.result.Op != record.GPUToGPU || !isProblem(f):
+	case !isProblem(f):
+	case d.result.Op != record.GPUToGPU:
+		f.Remedy = d.withGuestRemedy(s, f.Remedy)
 	case d.result.HasWrongData():
 		f.Remedy = s.Repair() + ", and run dcgmi diag -r 3"
 	case d.result.Config[record.NVLinkClass] == "" && f.Remedy != "":

@@ -10,8 +10,26 @@ import (
 	"busbw/reports/record"
 )
 
+// guestRemedy follows NCCL's troubleshooting guide: a host needs ACS for its guests, so full speed needs ATS in the NICs.
+const guestRemedy = "ask the host's owner about what a virtual machine cannot see: the host's ACS slows GPUDirect unless the NICs use ATS"
+
 func gpuDirectRemedy(s conclusion.PeerSettings) string {
-	return "check the GPU–NIC distance, " + s.Suspects() + ", and nvidia_peermem or dma-buf"
+	if s.Machine == conclusion.VirtualMachine {
+		return guestRemedy + "; then check the GPU–NIC distance, and nvidia_peermem or dma-buf"
+	}
+	remedy := "check the GPU–NIC distance, " + s.Suspects() + ", and nvidia_peermem or dma-buf"
+	if s.Machine == conclusion.UnknownMachine {
+		remedy += "; in a virtual machine, the host's ACS and ATS"
+	}
+	return remedy
+}
+
+// withGuestRemedy puts the host's settings before a remedy, if d is a loopback through GPUDirect in a virtual machine. d may be nil.
+func (d *judgedDevice) withGuestRemedy(s conclusion.PeerSettings, remedy string) string {
+	if s.Machine != conclusion.VirtualMachine || d == nil || d.result.Op != record.NICLoopback || !d.result.InGPU() {
+		return remedy
+	}
+	return guestRemedy + "; otherwise, " + remedy
 }
 
 // hostGBps returns the best bandwidth of a culprit when it was measured again in host memory, or 0 if it was not.

@@ -101,7 +101,7 @@ func loopbacksAt(line float64, gbps ...float64) (out []record.Result) {
 			r.Seconds, r.Error = []float64{1 / v}, ""
 		}
 		if line > 0 {
-			r.Limit = &record.Limit{GBps: line}
+			r.Limit = &record.Limit{Name: record.LineRateLimit, GBps: line}
 		}
 		out = append(out, r)
 	}

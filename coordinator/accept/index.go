@@ -20,7 +20,8 @@ type index struct {
 	pairKind  pairs.TestKind
 	inHost    []pairs.Sample // pairs that were measured again in host memory
 
-	peerSettings map[string]conclusion.PeerSettings // by node
+	peerSettings   map[string]conclusion.PeerSettings // by node
+	commonSettings conclusion.PeerSettings            // of all nodes
 }
 
 type loopback struct {
@@ -40,6 +41,7 @@ func (in *Input) index() *index {
 	for _, own := range sliceutil.GroupBy(in.Findings, func(f record.Finding) string { return f.Node }) {
 		x.peerSettings[own[0].Node] = conclusion.PeerSettingsOf(own)
 	}
+	x.commonSettings = conclusion.PeerSettingsOf(in.Findings)
 	x.devices = mergedDevices(in.Profile, in.Results, x.peerSettings)
 	x.onNCCL = ncclRatesByNode(in.Results)
 	x.hardware = map[string]*record.Topology{}

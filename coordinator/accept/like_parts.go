@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -21,8 +22,9 @@ const minCopyShare, usualCopyShare = 0.25, 0.5
 
 // likeParts says which device tests are compared: those of one model, in slots that are built alike.
 type likeParts struct {
-	slots    map[slotPlace][]int // the Gb/s of each node, ascending
-	demanded int                 // by the profile
+	slots    map[slotPlace][]int             // the Gb/s of each node, ascending
+	lines    map[slotPlace][]record.LineRate // likewise, of loopbacks
+	demanded int                             // by the profile
 }
 
 // A slotPlace is equal for one test of the devices at one address, on all nodes.
@@ -44,12 +46,18 @@ func slotPlaceOf(r *record.Result) slotPlace {
 }
 
 func newLikeParts(p *profile.Profile, results []record.Result) likeParts {
-	l := likeParts{slots: map[slotPlace][]int{}, demanded: int(p.MinSlotGbps())}
+	l := likeParts{slots: map[slotPlace][]int{}, lines: map[slotPlace][]record.LineRate{}, demanded: int(p.MinSlotGbps())}
 	for i := range results {
 		r := &results[i]
 		if gbps := profile.DeviceTypeOf(r).SlotGbps; gbps > 0 {
 			l.slots[slotPlaceOf(r)] = append(l.slots[slotPlaceOf(r)], gbps)
 		}
+		if r.Op == record.NICLoopback {
+			l.lines[slotPlaceOf(r)] = append(l.lines[slotPlaceOf(r)], r.LineRate())
+		}
+	}
+	for _, all := range l.lines {
+		slices.SortFunc(all, func(a, b record.LineRate) int { return cmp.Compare(a.GBps, b.GBps) })
 	}
 	for _, all := range l.slots {
 		slices.Sort(all)
@@ -66,6 +74,16 @@ func (l likeParts) typeOf(r *record.Result) profile.DeviceType {
 		t.SlotGbps = max(t.SlotGbps, l.demanded, all[(len(all)-1)/2])
 	}
 	return t
+}
+
+// lineRateOf returns the line rate by which a loopback is judged. A narrow slot is no excuse if half of the nodes have a wider
+// one at its address.
+func (l likeParts) lineRateOf(r *record.Result) record.LineRate {
+	own := r.LineRate()
+	if all := l.lines[slotPlaceOf(r)]; len(all) > 0 && all[len(all)/2].GBps > own.GBps {
+		return all[len(all)/2]
+	}
+	return own
 }
 
 // judgeBySlot compares a device that has no limit with the rate of its slot, because it may have no peer in such a slot. model has

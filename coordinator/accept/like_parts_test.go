@@ -122,3 +122,22 @@ func TestPairsThatMissAlikeMayLackQueuePairs(t *testing.T) {
 		}
 	}
 }
+
+// The port has 200 Gb/s. A link that has trained down does not change what its slot is built for.
+func TestLoopbackIsJudgedByTheLineRate(t *testing.T) {
+	builtFor := func(slotGbps float64, node string, gbps float64) record.Result {
+		r := loopbackResult(node, "mlx5_0:1", "host", gbps, 200)
+		r.Limit.Line = record.LineRateOf([]record.WiredPort{{GBps: 25, Wiring: record.Wiring{SlotGBps: slotGbps * gbit}}})
+		return r
+	}
+	expect := func(name, want string, results ...record.Result) { // the verdicts, and the Gb/s that a diagnosis expects of the first
+		t.Helper()
+		in := Input{Results: results}
+		expectThat(t, name, want, verdictsInOrder(Devices(nil, results)), in.expectedGBps(&in.index().devices[0])/gbit)
+	}
+	expect("it fills a narrow slot", "[pass] 112", builtFor(112, "a", 109))
+	expect("just above 60 % of it", "[pass] 112", builtFor(112, "a", 67.3))
+	expect("just below", "[warn] 112", builtFor(112, "a", 67.1))
+	expect("a wide slot has trained down", "[warn] 200", builtFor(448, "a", 109))
+	expect("its peers have wide slots", "[warn pass pass] 196", builtFor(112, "a", 109), builtFor(448, "b", 196), builtFor(448, "c", 196))
+}

@@ -9,7 +9,34 @@ import (
 )
 
 // PeerSettings says which settings the checks have ruled out as the cause of bad peer-to-peer traffic.
-type PeerSettings struct{ ACSOff, IOMMUOff bool }
+type PeerSettings struct {
+	ACSOff, IOMMUOff bool
+	Machine          MachineKind
+}
+
+// MachineKind says whether the checks saw the real settings.
+type MachineKind int
+
+// The kinds of machines.
+const (
+	UnknownMachine MachineKind = iota
+	PhysicalMachine
+	VirtualMachine
+)
+
+// machineOf returns VirtualMachine if any node of the checks is one.
+func machineOf(checks []record.Finding) (kind MachineKind) {
+	for i := range checks {
+		switch f := &checks[i]; {
+		case f.ID != findingid.PCIeIOMMU:
+		case f.State == record.InGuest:
+			return VirtualMachine
+		case f.Verdict != record.NA: // up to release 0.10, a guest had that verdict and no state
+			kind = PhysicalMachine
+		}
+	}
+	return kind
+}
 
 // PeerSettingsOf returns what holds for all nodes of the checks. A setting that could not be read is not ruled out.
 func PeerSettingsOf(checks []record.Finding) PeerSettings {
@@ -24,11 +51,14 @@ func PeerSettingsOf(checks []record.Finding) PeerSettings {
 		}
 		return passed
 	}
-	return PeerSettings{ACSOff: passes(findingid.PCIeACS), IOMMUOff: passes(findingid.PCIeIOMMU)}
+	return PeerSettings{ACSOff: passes(findingid.PCIeACS), IOMMUOff: passes(findingid.PCIeIOMMU), Machine: machineOf(checks)}
 }
 
 // Suspects names the settings that remain, or else the next likely cause.
 func (s PeerSettings) Suspects() string {
+	if s.Machine == VirtualMachine {
+		return "the host's ACS and IOMMU"
+	}
 	var names []string
 	if !s.ACSOff {
 		names = append(names, "ACS")

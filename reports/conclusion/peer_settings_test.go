@@ -14,7 +14,7 @@ func TestOnlyAPassRulesOutASetting(t *testing.T) {
 			s := PeerSettingsOf([]record.Finding{
 				{ID: findingid.PCIeACS, Verdict: record.Pass}, {ID: findingid.PCIeACS, Verdict: acs}, {ID: findingid.PCIeIOMMU, Verdict: iommu},
 			})
-			want := PeerSettings{ACSOff: acs == record.Pass || acs == record.NA, IOMMUOff: iommu == record.Pass}
+			want := PeerSettings{ACSOff: acs == record.Pass || acs == record.NA, IOMMUOff: iommu == record.Pass, Machine: s.Machine}
 			for _, text := range []string{s.Repair(), s.Suspects()} {
 				lacksNextCause := want.ACSOff && want.IOMMUOff && !strings.Contains(text, "driver")
 				if strings.Contains(text, "ACS") == want.ACSOff || strings.Contains(text, "IOMMU") == want.IOMMUOff || lacksNextCause {

@@ -274,7 +274,7 @@ func All() []Entry {
 		{GPUDirect, Node, Measured, Check, gpuDirect, setting, "GPUDirect RDMA, proved by registering GPU memory with each NIC where possible"},
 
 		{Memlock, Setup, Reported, Check, pinning, setting, "locked-memory limit, which jobs inherit"},
-		{MemlockRegister, Setup, Reported, Check, pinning, setting, "whether host memory can be registered with each RDMA port"},
+		{MemlockRegister, Setup, Reported, Check, pinning, setting, "whether memory can be registered with each RDMA port"},
 		{Shm, Setup, Reported, Check, noPart, setting, "size and free space of /dev/shm"},
 		{OpenFiles, Setup, Reported, Check, noPart, setting, "a job reached the limit on open files"},
 		{Governor, Setup, Reported, Check, noPart, setting, "CPU frequency governor"},
@@ -311,7 +311,8 @@ func All() []Entry {
 			"NCCL settings in configuration files, which apply to every job that does not override them"},
 		{NCCLSetting, Setup, Reported, Check, noPart, setting, "a setting in saved output that slows NCCL down"},
 		{NCCLEnv, Setup, Reported, Check, noPart, setting, "a setting in an imported log that slows NCCL down"},
-		{NCCLNetwork, Setup, Reported, Check, noPart, setting, "NCCL used sockets instead of RDMA, or fewer RDMA ports on some hosts"},
+		{NCCLNetwork, Setup, Reported, Check, noPart, setting,
+			"NCCL used sockets instead of RDMA, or fewer ports or another plugin on some hosts"},
 		{NCCLGDR, Setup, Reported, Check, noPart, setting, "NCCL disabled GPUDirect RDMA"},
 		{NCCLPath, Setup, Reported, Check, noPart, setting, "NCCL used host memory instead of peer access between the GPUs of a node"},
 		{NCCLNVLS, Setup, Reported, Check, noPart, setting, "NCCL has no NVLink SHARP (NVLS) channels"},

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -13,6 +14,7 @@ import (
 // only the benchmark decides the exit status. It adds only a few, failures first, and returns how many it has left out.
 func (t *Text) AddChecks(found []record.Finding) (more int) {
 	const maxAdded = 8
+	t.ruleOutMemlock(found)
 	with := func(v record.Verdict) []record.Finding {
 		return sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == v && !t.has(f) })
 	}
@@ -37,6 +39,24 @@ func (t *Text) AddChecks(found []record.Finding) (more int) {
 	}
 	t.Findings = append(t.Findings, added...)
 	return more
+}
+
+// ruleOutMemlock replaces the advice to raise the locked-memory limit, if the checks show that no node lacks it.
+func (t *Text) ruleOutMemlock(problems []record.Finding) {
+	refusal := slices.IndexFunc(problems, func(f record.Finding) bool { return f.ID == findingid.MemlockRegister })
+	if refusal < 0 || slices.ContainsFunc(problems, func(f record.Finding) bool { return f.ID == findingid.Memlock }) {
+		return
+	}
+	for i := range t.Findings {
+		if f := &t.Findings[i]; f.Remedy == nccllog.MemlockRemedy {
+			f.Remedy = problems[refusal].Remedy
+		}
+	}
+	for i := range t.Runs {
+		if run := &t.Runs[i]; run.Remedy == nccllog.MemlockRemedy {
+			run.Fail(run.State, run.Cause, problems[refusal].Remedy)
+		}
+	}
 }
 
 // has reports whether one of t's findings has the same cause as a check.

@@ -24,6 +24,7 @@ type Ends struct {
 	empty                                   []string        // the texts without a test
 	paths                                   []ncclpath.Path // of each log
 	irregular                               string          // of the first run that has one
+	unchecked                               string          // likewise
 	// The cause and the remedy come from the first bad text that has one.
 	cause, next string
 }
@@ -39,6 +40,7 @@ func (e *Ends) Add(t *Text) {
 		if e.irregular == "" && w.Irregular != "" {
 			e.irregular = fmt.Sprintf("%s (%s)", w.Irregular, textfmt.SanitizeCell(filepath.Base(w.Run)))
 		}
+		e.unchecked = cmp.Or(e.unchecked, w.Unchecked)
 		if w.Failed {
 			e.wrong++
 		}
@@ -75,6 +77,7 @@ func (e *Ends) Join(o Ends) {
 	e.partial += o.partial
 	e.unread += o.unread
 	e.irregular = cmp.Or(e.irregular, o.irregular)
+	e.unchecked = cmp.Or(e.unchecked, o.unchecked)
 	e.paths = append(e.paths, o.paths...)
 	e.empty = append(e.empty, o.empty...)
 	if e.cause == "" || o.bad && !e.bad && o.cause != "" {
@@ -195,6 +198,9 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	}
 	if (len(measured) == 0 || measured[0].IsImported()) && (wrongRows || e.wrong > 0) {
 		c.Next = conclusion.NextAfterWrongLog(measured)
+	}
+	if e.unchecked != "" {
+		c.Data += " (" + e.unchecked + ")"
 	}
 	for _, x := range []struct {
 		n    int

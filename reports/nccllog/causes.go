@@ -31,8 +31,6 @@ func cause(id string, verdict record.Verdict, pattern *lazyregexp.Pattern, what,
 const (
 	noRDMADevice      = "no RDMA device is visible, so traffic goes over sockets"
 	socketUnreachable = "a peer's socket could not be reached: wrong interface, a firewall, or the peer has exited"
-	memlockRemedy     = "read the limit of a rank's process (/proc/PID/limits) and raise it where that starts: " +
-		"systemd unit (LimitMEMLOCK=infinity), limits.conf and a new login, container (--ulimit memlock=-1 --cap-add=IPC_LOCK)"
 )
 
 // The errors of CUDA that name the hardware (214, 220 and 226), by their texts and names. No process survives them.
@@ -162,8 +160,9 @@ var causes = []*Cause{
 		"a libfabric request failed: the peer has exited, or the network did not deliver it",
 		"read the earliest error of all ranks; check the NICs' counters and, on EFA, the security group"),
 	cause(findingid.Libfabric, record.Fail, lazyregexp.New(`(NET/OFI) .*(?:Unable to|Could not|Couldn't) register memory`),
-		"libfabric could not register memory: the locked-memory limit, or GPU memory that the NIC's driver cannot access",
-		"raise the limit where the ranks run (ulimit -l unlimited); check that the NIC's driver supports GPUDirect RDMA"),
+		"libfabric could not register memory",
+		"if the ranks have a locked-memory limit, lift it (ulimit -l unlimited); otherwise check "+GPUMappingSpace+
+			", and that the NIC's driver supports GPUDirect RDMA"),
 	cause(findingid.Libfabric, record.Warn,
 		lazyregexp.New(`(NET/OFI) (?:aws-ofi-nccl initialization failed|Initializing plugin failed|Failed to initialize \w+ protocol`+
 			`|OFI fi_getinfo\(\) call failed|Couldn't (?:open a|create) fabric)`),
@@ -203,8 +202,8 @@ var causes = []*Cause{
 // the messages of the lost peer. [Diagnose] knows them too, with what the line alone shows.
 var contextCauses = []*Cause{
 	cause(findingid.Memlock, record.Fail, outOfLockedMemory,
-		"memory could not be registered: the locked-memory limit is the usual cause",
-		memlockRemedy),
+		"memory could not be registered",
+		MemlockRemedy),
 	FailedAllocation(),
 	cause(findingid.RendezvousLoopback, record.Fail, loopbackPeer,
 		"a rank tried to reach its peer at a loopback address, to which the peer's host name resolves",
@@ -255,8 +254,8 @@ var (
 // FailedAllocation returns the cause for a call of libibverbs that locks memory and failed without a reason.
 func FailedAllocation() *Cause {
 	return cause(findingid.Memlock, record.Fail, failedAllocation,
-		"a queue or memory region could not be created; the message gives no reason, but the locked-memory limit is the usual cause",
-		memlockRemedy)
+		"a queue or memory region could not be created",
+		MemlockRemedy)
 }
 
 // IsOutOfMemory reports whether the message says that a call of libibverbs lacked memory, and not only that it failed.

@@ -66,6 +66,9 @@ func (l *Log) hintFindings(file string, singleNode bool) (findings []record.Find
 
 // HangCause returns what the lines of the current job suggest as the reason for which it never began, or nil.
 func (l *Log) HangCause(severalNodes bool) *Cause {
+	if f, ok := otherNetworkFinding(l.job.networks.Differences()); ok && l.job.cause == nil && severalNodes {
+		return cause(f.ID, record.Fail, nil, "on "+f.Subject+", "+f.Got, f.Remedy)
+	}
 	if h := l.job.badAddress; l.job.cause == nil && severalNodes && !(h.bootstrap && l.job.initialized) {
 		return h.cause
 	}

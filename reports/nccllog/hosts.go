@@ -37,6 +37,7 @@ func (l *Log) notePorts(message []byte) {
 // Paths returns entries for a record's Effective map: the channels, and the hosts that took a slower path than others.
 func (l *Log) Paths() map[string]string {
 	all := ncclpath.Differences(l.hosts)
+	maps.Copy(all, l.networkDifferences())
 	maps.Copy(all, l.storedDifferences)
 	if transports := l.Transports(); transports != "" {
 		all[record.NCCLTransports] = transports
@@ -59,6 +60,9 @@ var hostDifferences = []struct{ key, id, got, remedy string }{
 // HostFindings returns a warning for each way in which some hosts took a slower path than others.
 func (l *Log) HostFindings() (findings []record.Finding) {
 	paths := l.Paths()
+	if f, ok := otherNetworkFinding(paths); ok && paths[record.HostsOnSockets] == "" {
+		findings = append(findings, f)
+	}
 	for _, d := range hostDifferences {
 		if paths[d.key] == "" {
 			continue

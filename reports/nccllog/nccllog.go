@@ -45,6 +45,7 @@ type Log struct {
 
 	hosts             map[string]ncclpath.Host
 	storedDifferences map[string]string // between the hosts; see Restore
+	earlierNetworks   map[string]string // see networkDifferences
 
 	job                        job
 	crowded                    crowding // the worst of all jobs
@@ -250,6 +251,9 @@ func (l *Log) parseInfo(message []byte, number int) bool {
 		if name, ok := ParseNetwork(string(message)); ok {
 			l.network = Quote{name, number}
 		}
+		if m := networkName.FindSubmatch(message); m != nil {
+			l.noteNetwork(ncclpath.Network(m[1]))
+		}
 	case bytes.Contains(message, []byte("GPU Direct RDMA ")):
 		if l.gdr.parseDecision(l.LastHost, message) {
 			l.noGDRLine = number
@@ -285,6 +289,9 @@ func (l *Log) parseChannel(message []byte, number int) {
 
 func (l *Log) addChannel(c ncclpath.Channel, number int) {
 	l.updateHost(func(h *ncclpath.Host) { h.Add(c, l.job.provider) })
+	if c.Device != ncclpath.NoDevice {
+		l.noteNetwork(c.Network)
+	}
 	l.gdr.addChannel(l.LastHost, c, number)
 	if n, ok := l.channels[c]; ok || len(l.channels) < maxKept {
 		l.channels[c] = n + 1

@@ -11,6 +11,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -22,6 +23,7 @@ type job struct {
 	libfabricErrors []string
 	ranNVLS         bool
 	largest         communicator
+	networks        ncclpath.HostNetworks
 
 	cause       *Cause // the first fatal one
 	badAddress  hint   // the first
@@ -48,6 +50,7 @@ func (l *Log) noteCommunicator(message string) {
 // EndJob forgets what belongs to one job of a log that has several. Findings still cover the whole log.
 func (l *Log) EndJob() {
 	clear(l.Env)
+	l.earlierNetworks = l.networkDifferences()
 	l.job = job{}
 }
 

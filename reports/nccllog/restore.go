@@ -48,7 +48,8 @@ func (l *Log) restore(key, value string) {
 		if _, err := fmt.Sscanf(value, "%d GPUs share %d", &c.gpus, &c.cpus); err == nil {
 			l.crowded = c
 		}
-	case record.HostsOnSockets, record.HostsWithoutGPUDirect, record.HostsOnSharedMemory, record.HostsWithFewerPorts:
+	case record.HostsOnSockets, record.HostsWithoutGPUDirect, record.HostsOnSharedMemory, record.HostsWithFewerPorts,
+		record.HostsOnOtherNetwork, record.NetworksOfHosts:
 		l.storedDifferences[key] = value
 	default:
 		if strings.HasPrefix(key, "NCCL_") {

@@ -87,6 +87,9 @@ const ThermalSlowdown = "thermal-slowdown"
 // NeedsRoot is the State of a check that a live node could not make, because only root may read its input.
 const NeedsRoot = "needs-root"
 
+// InGuest is the State of the check of the IOMMU in a virtual machine, which cannot see the settings of its host.
+const InGuest = "in-guest"
+
 // RDMADevicesFact is the fact that counts the RDMA devices of a node by model.
 const RDMADevicesFact = "RDMA devices"
 

@@ -25,6 +25,12 @@ const (
 	HostsWithFewerPorts   = "nccl hosts with fewer ports"
 )
 
+// Keys of Result.Effective if the hosts of a job used different networks of NCCL, such as a plugin and NCCL's own.
+const (
+	HostsOnOtherNetwork = "nccl hosts on another network" // a host list
+	NetworksOfHosts     = "nccl networks of hosts"        // "IB, but IBext on gpu[1-3]"
+)
+
 // UnusedPeerAccess is a key of Result.Effective if NCCL used host memory on a node whose GPUs all have peer access.
 const UnusedPeerAccess = "unused peer access"
 

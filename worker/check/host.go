@@ -12,6 +12,7 @@ import (
 
 	"busbw/collectives/host"
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -35,8 +36,9 @@ func checkMemlock(s *snapshot) []record.Finding {
 	}
 	m.OnlySoft = hard == "unlimited" && soft != hard
 	m.Privileged = hasCapIPCLock(s.readFile("proc/self/status"))
+	mayRefuseProbe := m.Bytes >= 0 && m.Bytes < judge.MinMemlock
 	for _, p := range s.opts.Probes {
-		if p.Refused && m.Refused == "" {
+		if p.Refused && mayRefuseProbe && m.Refused == "" {
 			m.Refused = p.Host
 		}
 	}
@@ -73,7 +75,10 @@ func checkRegister(s *snapshot) []record.Finding {
 			fmt.Sprintf("%d MiB of host memory registered", probeBytes>>20))
 		if p.Host != "" {
 			f.Verdict, f.Got, f.Want = record.Fail, p.Host, f.Got
-			f.Remedy = "fix what the error names: libibverbs or its provider, access to /dev/infiniband, or the locked-memory limit"
+			f.Remedy = "fix what the error names: libibverbs or its provider, or access to /dev/infiniband"
+			if p.Refused {
+				f.Remedy = "check " + nccllog.HostRegistrationCauses
+			}
 			f.Evidence = evidence("libibverbs", p.Host)
 		}
 		out = append(out, f)

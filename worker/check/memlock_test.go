@@ -2,11 +2,13 @@ package check
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 
 	"busbw/rdma"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/node"
 )
@@ -42,6 +44,20 @@ func TestAmpleMemlockDoesNotSetANodeApart(t *testing.T) {
 		s := withLimit(bytes)
 		if verdict := checkMemlock(s)[0].Verdict; verdict != record.Pass || !maps.Equal(s.facts(), withLimit("unlimited").facts()) {
 			t.Errorf("%s bytes: %s, with the facts %v", bytes, verdict, s.facts())
+		}
+	}
+}
+
+func TestOnlyALowLimitExplainsARefusedProbe(t *testing.T) {
+	for limit, want := range map[string]string{
+		"536870911": findingid.Memlock, "536870912": findingid.MemlockRegister, "unlimited": findingid.MemlockRegister,
+	} {
+		root := fstest.MapFS{"proc/self/limits": {Data: []byte("Max locked memory " + limit + " " + limit + " bytes\n")}}
+		probes := []Probe{{HCA: "mlx5_0", Port: 1, Host: "cannot allocate memory", Refused: true}}
+		found := checkMemlock(&snapshot{Node: &node.Node{Root: root}, hcas: make([]rdma.HCA, 1), opts: Options{Probes: probes}})
+		found = slices.DeleteFunc(found, func(f record.Finding) bool { return f.Verdict != record.Fail })
+		if len(found) != 1 || found[0].ID != want {
+			t.Errorf("%s: expected only %s to fail: %+v", limit, want, found)
 		}
 	}
 }

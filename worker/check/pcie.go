@@ -231,6 +231,9 @@ func checkIOMMU(s *snapshot) []record.Finding {
 	}
 	f := newFinding(findingid.PCIeIOMMU, "IOMMU", record.Pass, "off, or in passthrough mode")
 	f.Evidence = evidence("/proc/cmdline", iommuOptions(s.readFile("proc/cmdline")))
+	if s.guest {
+		f.State = record.InGuest
+	}
 	var translated []string
 	groups := 0
 	for _, d := range s.pci {

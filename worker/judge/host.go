@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
 
@@ -25,6 +26,9 @@ const (
 	// AmpleMemlock is the smallest limit that counts as unlimited. Some distributions give a login an eighth of the RAM.
 	AmpleMemlock = 64 << 30
 )
+
+// IsAmple reports whether the limit counts as unlimited. CAP_IPC_LOCK does not prove that: in a user namespace, it lifts nothing.
+func (m Memlock) IsAmple() bool { return m.Bytes == -1 || m.Bytes >= AmpleMemlock }
 
 // MemlockLimit judges a locked-memory limit. It must be the limit of the process that registers memory, which may differ
 // from that of a login shell.
@@ -47,9 +51,13 @@ func MemlockLimit(m Memlock) []record.Finding {
 			"shell's startup file, or " + remedy
 	}
 	switch {
+	case m.IsAmple() && m.Refused != "":
+		refusal := record.Finding{ID: findingid.MemlockRegister, Node: m.Node, Subject: "registering memory", Verdict: record.Fail,
+			Got: "refused, although locked memory is " + f.Got, Evidence: f.Evidence, Remedy: nccllog.RemedyBeyondMemlock(m.Refused)}
+		return []record.Finding{refusal}
+	case m.IsAmple():
 	case m.Refused != "":
 		f.Verdict, f.Remedy = record.Fail, remedy
-	case m.Bytes < 0 || m.Bytes >= AmpleMemlock:
 	case m.Privileged != nil && *m.Privileged:
 		f.Got += ", but this process is exempt (CAP_IPC_LOCK)"
 	case !m.Needed:

@@ -83,7 +83,7 @@ func TestTrials(t *testing.T) {
 }
 
 func TestLockedAndSharedMemory(t *testing.T) {
-	refused := MemlockLimit(Memlock{Node: "a", Subject: "worker", Bytes: -1, Refused: "ENOMEM", Privileged: new(true)})
+	refused := MemlockLimit(Memlock{Node: "a", Subject: "worker", Bytes: 64 << 10, Refused: "ENOMEM", Privileged: new(true)})
 	shm := []record.Finding{SharedMemory(64<<20, "df", "shm 64M", "a")}
 	checkRules(t, "memlock", []ruleCase{
 		{"unlimited", MemlockLimit(Memlock{Bytes: -1}), "pass: !kB"},
@@ -91,10 +91,10 @@ func TestLockedAndSharedMemory(t *testing.T) {
 		{"a common default", MemlockLimit(Memlock{Bytes: 8 << 20, Needed: true, Privileged: new(false)}), "fail: 8192 kB"},
 		{"a privileged process", MemlockLimit(Memlock{Bytes: 8 << 20, Needed: true, Privileged: new(true)}), "pass: CAP_IPC_LOCK"},
 		{"no RDMA", MemlockLimit(Memlock{Bytes: 8 << 20}), "n/a"},
-		{"a refusal outweighs the limit", refused, "fail"},
+		{"a refusal outweighs the exemption", refused, "fail"},
 		{"Docker's shared memory", shm, "warn shm: 64 MiB"},
 	})
 	expectPart(t, refused, "a", "worker", record.Device{})
 	expectPart(t, shm, "a", "/dev/shm", record.Device{})
-	expectEvidence(t, slices.Concat(refused, MemlockLimit(Memlock{}), shm), "unlimited", "ENOMEM", "0 kB", "df=shm 64M")
+	expectEvidence(t, slices.Concat(refused, MemlockLimit(Memlock{}), shm), "64 kB", "ENOMEM", "0 kB", "df=shm 64M")
 }

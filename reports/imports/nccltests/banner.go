@@ -115,6 +115,7 @@ func opName(program string) string {
 type command struct {
 	op       string
 	ranks    int               // started by the launcher; 0 if unknown
+	gpus     int64             // per thread; 0 if not given
 	min, max int64             // bytes; -1 if not given
 	env      map[string]string // NCCL variables set for the ranks
 }
@@ -127,6 +128,9 @@ func parseCommand(line []byte) (c command, ok bool) {
 	c = command{op: opName(string(m[1])), ranks: startedRanks(line), min: -1, max: -1, env: addVariables(map[string]string{}, line)}
 	if m := flagBytes.FindSubmatch(line); m != nil {
 		c.min = parseSize(string(m[1]))
+	}
+	if m := flagGPUs.FindSubmatch(line); m != nil {
+		c.gpus, _ = token.Int(m[1])
 	}
 	if m := flagMax.FindSubmatch(line); m != nil {
 		c.max = parseSize(string(m[1]))

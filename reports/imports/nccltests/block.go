@@ -103,6 +103,7 @@ func (s *Reader) blockFor(m marker) *block {
 func (s *Reader) openBlock() *block {
 	if s.block == nil {
 		s.Begin(s)
+		s.failures.expectsExit = false
 		s.block = &block{line: s.LineNo, layout: noHeader(), cmd: s.cmd, version: s.version, rows: s.spare,
 			exports: s.exports}
 		if s.cmd.env == nil { // the command has no label, unlike its output

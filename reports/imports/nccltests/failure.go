@@ -83,7 +83,8 @@ type failures struct {
 	fatal        string    // like first, but no launch survives it, and it belongs to one test even if lines have labels
 	messages     []failure // those of the test itself, in order
 
-	exit nccllog.Exit
+	exit        nccllog.Exit
+	expectsExit bool // see skipExpectedExit
 }
 
 // failure is all messages of one kind.
@@ -106,8 +107,11 @@ func namesFailedProgram(t []byte) bool {
 // parseFailure handles a line that reports a failure, and reports whether t was one.
 func (s *Reader) parseFailure(t []byte) bool {
 	t = t[:min(len(t), 2000)]
-	s.NCCL.Observe(t, s.LineNo)
 	f := &s.failures
+	if f.skipExpectedExit(t) {
+		return true
+	}
+	s.NCCL.Observe(t, s.LineNo)
 	if f.exit.Parse(t) {
 		return true
 	}
@@ -131,6 +135,7 @@ func (s *Reader) parseFailure(t []byte) bool {
 // add counts a message that who printed.
 func (f *failures) add(message failure, t []byte, who string) {
 	const maxWho = 16
+	f.expectsExit = false
 	message.text = strings.TrimSpace(string(t[:min(len(t), 300)]))
 	if (f.first == "" || f.fromLauncher) && nccllog.IsCancellation(message.text) {
 		f.cancelled = true
@@ -243,7 +248,7 @@ func (f *failures) findings(file string, log *nccllog.Log) (findings []record.Fi
 			found.Evidence = append(found.Evidence, causeLine.Evidence(file))
 			haveCause = false
 		case isVague && haveFatal && !slices.ContainsFunc(f.kinds, func(other failure) bool { return other.line == fatal.Line }):
-			found.Got, found.Remedy = found.Got+"; the closest message: "+fatal.Text, nccllog.UnknownRemedy
+			found.Got, found.Remedy = found.Got+"; the closest message: "+fatal.Text, log.RemedyForUnknown()
 			found.Evidence = append(found.Evidence, fatal.Evidence(file))
 			haveFatal = false
 		case k.kind == failNCCL:

@@ -259,6 +259,9 @@ func intervalOf(n token.Number) interval {
 // resolveOp determines the operation from the output, the command line or the numbers, in that order.
 func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op collectives.Op, known bool) {
 	w.Op, w.OpFrom = blk.op, parser.Named
+	if w.Op == "" && blk.cmd.op != hypercube && blk.isHypercube() {
+		w.Op, w.OpFrom, w.opInferred = hypercube, "inferred from the numbers: redop is blank, and algbw includes the bus factor", true
+	}
 	if w.Op == "" && blk.cmd.op != "" && !c.excludes(blk.cmd.op) { // otherwise the command belongs to another test
 		w.Op, w.OpFrom = blk.cmd.op, parser.FromCommand
 	}

@@ -161,6 +161,7 @@ type reportConfig struct {
 	Warmup     int64  `json:"warmup_iters"`
 	Iterations int64  `json:"iterations"`
 	Aggregated int64  `json:"aggregated_iterations"`
+	GPUs       int64  `json:"ngpus"`                // per thread
 	Blocking   any    `json:"blocking_collectives"` // "true" or "false"
 	Busbw      string `json:"busbw"`                // the header line, if busbw wrote the report
 	Min        int64  `json:"minimum_bytes"`
@@ -318,7 +319,7 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 	}
 	if c := &j.config; j.hasConfig {
 		blk.banners = append(blk.banners,
-			banner{min: c.Min, max: c.Max, warmup: c.Warmup, iters: c.Iterations, agg: c.Aggregated, gpus: -1})
+			banner{min: c.Min, max: c.Max, warmup: c.Warmup, iters: c.Iterations, agg: c.Aggregated, gpus: c.GPUs})
 		blk.mode = j.blockingMode()
 		if m := busbwHeader.FindStringSubmatch(c.Busbw); m != nil {
 			blk.busbwHeader = m[1:]

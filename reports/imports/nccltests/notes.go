@@ -24,7 +24,7 @@ func (w *testRun) addNotes(run *runRows, c *inference) {
 	if c.unit > 1 && w.Rows > 0 {
 		w.Notef("times are in ms, as in the layout of 2017")
 	}
-	if c.scaledAlg {
+	if c.scaledAlg && w.Op != hypercube {
 		w.Notef("algbw already includes the bus factor, as for all_gather in the layout of 2019; busbw agrees with size and time")
 	}
 	if c.badAlgbw != nil {

@@ -249,6 +249,7 @@ func (s *Reader) parseSummary(t []byte) bool {
 		if s.hold(blk) {
 			blk.validations = append(blk.validations, validation{n, string(m[2]) == "FAILED"})
 		}
+		s.failures.expectsExit = n > 0 && blk.failsOwnCheck()
 		return true
 	}
 	if m := averagePattern.FindSubmatch(t); m != nil {
@@ -340,7 +341,7 @@ func (s *Reader) parseCommandLine(t []byte) bool {
 	if s.continuedEnv != nil {
 		c.env = s.continuedEnv
 	}
-	s.cmd = c
+	s.cmd, s.failures.expectsExit = c, false
 	s.setCommandEnv(c.env)
 	if s.block != nil && len(s.block.rows) == 0 {
 		s.block.cmd = c

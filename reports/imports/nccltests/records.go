@@ -50,6 +50,7 @@ func (s *Reader) emitRun(blk *block, run *runRows, beside int) {
 	op, known := w.resolveOp(blk, &c, listed)
 	w.resolveRanks(blk, run, &c, op, known, listed)
 	w.applySummary(run)
+	w.dropOwnFailure(blk, run)
 	w.resolveState(s, blk, run)
 	if op == collectives.AllToAll && known && blk.layout.delta {
 		for i := range run.rows { // alltoall does not run in place, so that difference is not an error
@@ -390,6 +391,9 @@ func recordNotes(w *testRun) []string {
 	var notes []string
 	if w.Beside > 1 {
 		notes = append(notes, fmt.Sprintf("one of %d runs whose lines are interleaved in the text", w.Beside))
+	}
+	if w.Unchecked != "" {
+		notes = append(notes, "not validated: "+w.Unchecked)
 	}
 	if w.opInferred {
 		notes = append(notes, "operation "+w.OpFrom)

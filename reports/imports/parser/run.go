@@ -31,6 +31,7 @@ type TestRun struct {
 	Failed    bool     // the tool reported wrong data
 	Low       bool     // the tool reported a bandwidth below its required minimum
 	Irregular string   // the first drop or dip of its bandwidth over the sizes, in a few words
+	Unchecked string   // why the wrong data that it reports does not count
 	Notes     []string // doubts and remarks about its rows
 	Says      []string // its rows in words, for tools with unusual units
 }

@@ -125,7 +125,7 @@ func registrationFailure(t []byte, gpu string) string {
 	}
 	switch {
 	case m != nil && string(m[1]) == "12":
-		return "memory registration failed (ENOMEM): the locked-memory limit; see ulimit -l"
+		return "memory registration failed (ENOMEM): the locked-memory limit, if ulimit -l shows one; otherwise free memory, or a GPU's BAR1"
 	case m != nil && string(m[1]) == "14":
 		return where + " (error 14, EFAULT): no peer-memory module accepted the address; load nvidia_peermem, or use --use_cuda_dmabuf"
 	case m != nil && string(m[1]) == "93":

@@ -10,6 +10,9 @@ import (
 	"busbw/reports/textfmt"
 )
 
+// maxListLength bounds a list of hosts that each record repeats, in bytes.
+const maxListLength = 200
+
 // A Host is what NCCL logged on one host.
 type Host struct {
 	path   Path
@@ -35,13 +38,12 @@ func (h *Host) Add(c Channel, provider string) {
 // Differences returns entries for a record's Effective map, which name the hosts that took a slower path than others. Both
 // paths must be in the log: a host that logged nothing does not differ.
 func Differences(hosts map[string]Host) map[string]string {
-	const maxLength = 200
 	names, ports := slices.Sorted(maps.Keys(hosts)), usualPorts(hosts)
 	found := map[string]string{}
 	compare := func(key string, isSlow, isFast func(Host) bool) {
 		slow := sliceutil.Filter(names, func(name string) bool { return isSlow(hosts[name]) && !isFast(hosts[name]) })
 		if len(slow) > 0 && slices.ContainsFunc(names, func(name string) bool { return isFast(hosts[name]) }) {
-			found[key] = textfmt.Sanitize(textfmt.Hostlist(slow), maxLength)
+			found[key] = textfmt.Sanitize(textfmt.Hostlist(slow), maxListLength)
 		}
 	}
 	compare(record.HostsOnSockets, func(h Host) bool { return h.path.Sockets }, func(h Host) bool { return h.path.RDMA })

@@ -35,10 +35,12 @@ var limitWords = []string{"locked", "ulimit", "emlock", "MEMLOCK", "CapEff", "ib
 // limitUnknown marks a limit that the output has not shown yet. -1 means unlimited.
 const limitUnknown = -2
 
-func checkMemlock(s section.Section) []record.Finding {
+// configuredLimit is the origin of a limit that may not be in effect.
+const configuredLimit judge.Origin = "limits.conf"
+
+// parseMemlock returns the lowest limit that a section shows.
+func parseMemlock(s section.Section) judge.Memlock {
 	m := judge.Memlock{Origin: "limits", Node: s.Node, Bytes: limitUnknown, Needed: true}
-	suspect, message := "", "" // a failure without a reason, and one for lack of memory
-	cause := nccllog.FailedAllocation()
 	afterUlimit := false
 	for _, l := range s.Lines {
 		if afterUlimit {
@@ -50,22 +52,33 @@ func checkMemlock(s section.Section) []record.Finding {
 		}
 		afterUlimit = ulimitCommand.MatchString(l)
 		keepLowest(&m, "ulimit -l", limitRemark.FindStringSubmatch(l), 1024)
-		keepLowest(&m, "limits.conf", limitsConf.FindStringSubmatch(l), 1024)
+		keepLowest(&m, configuredLimit, limitsConf.FindStringSubmatch(l), 1024)
 		keepLowest(&m, "ulimit -a", limitUlimit.FindStringSubmatch(l), 1024)
 		keepLowest(&m, "/proc/self/limits", limitProc.FindStringSubmatch(l), 1)
 		keepLowest(&m, "prlimit", limitPrlimit.FindStringSubmatch(l), 1)
 		keepLowest(&m, "systemd", limitSystemd.FindStringSubmatch(l), 1)
-		if v := limitUCX.FindStringSubmatch(l); v != nil {
-			keepLowest(&m, "message", v, 1024)
-			message = l
-		}
+		keepLowest(&m, "message", limitUCX.FindStringSubmatch(l), 1024)
 		if v := capEff.FindStringSubmatch(l); v != nil {
 			if n, err := strconv.ParseUint(v[1], 16, 64); err == nil {
 				p := n&(1<<14) != 0 // CAP_IPC_LOCK
 				m.Privileged = &p
 			}
 		}
+	}
+	return m
+}
+
+// checkMemlock judges the limit and the failed calls in some lines of a section. ofSection is the limit in all of its lines.
+func checkMemlock(s section.Section, ofSection judge.Memlock) []record.Finding {
+	suspect, message := "", "" // a failure without a reason, and one for lack of memory
+	cause := nccllog.FailedAllocation()
+	for _, l := range s.Lines {
+		if !section.ContainsAny(l, limitWords) {
+			continue
+		}
 		switch d, known := nccllog.Diagnose(l); {
+		case limitUCX.MatchString(l):
+			message = l
 		case message != "" || suspect != "":
 		case known && d.IsOutOfMemory():
 			cause, message = d.Cause, l
@@ -76,7 +89,14 @@ func checkMemlock(s section.Section) []record.Finding {
 	if suspect != "" && registersGPUMemory(s) {
 		suspect = "" // CheckGPURegistration reports this
 	}
-	m.Refused = section.Shorten(cmp.Or(message, suspect))
+	m := parseMemlock(s)
+	if refused := cmp.Or(message, suspect); refused != "" {
+		m = ofSection
+		m.Refused = section.Shorten(refused)
+		if m.IsAmple() && m.Origin == configuredLimit {
+			m.Bytes = limitUnknown
+		}
+	}
 	if m.Bytes == limitUnknown {
 		if m.Refused == "" {
 			return nil
@@ -84,14 +104,16 @@ func checkMemlock(s section.Section) []record.Finding {
 		return []record.Finding{{ID: cause.ID, Node: s.Node, Subject: "locked memory", Verdict: cause.Verdict,
 			Got: cause.What, Want: "unlimited", Remedy: cause.Remedy, Evidence: []record.Evidence{{From: "message", Value: m.Refused}}}}
 	}
-	if m.Bytes < 0 && suspect != "" && message == "" {
-		m.Refused = "" // the limit is not the cause
-	}
 	out := judge.MemlockLimit(m)
 	if strings.Contains(message, "UCX") && strings.Contains(message, "ibv_create_cq") {
 		out[0].Remedy += "; if the job does not need RDMA, it continued without it"
 	}
 	return out
+}
+
+// isOfCause reports whether a finding with this id has judged the cause of a message.
+func isOfCause(id, cause string) bool {
+	return id == cause || id == findingid.MemlockRegister && cause == findingid.Memlock
 }
 
 // keepLowest takes the limit that a pattern matched, in units of so many bytes, if it is the lowest so far. match may be nil.
@@ -104,7 +126,8 @@ func keepLowest(m *judge.Memlock, from judge.Origin, match []string, unit int64)
 		n, _ = strconv.ParseInt(v, 10, 64)
 		n *= unit
 	}
-	if m.Bytes == limitUnknown || n >= 0 && (m.Bytes < 0 || n < m.Bytes) {
+	confirms := n == m.Bytes && m.Origin == configuredLimit
+	if m.Bytes == limitUnknown || confirms || n >= 0 && (m.Bytes < 0 || n < m.Bytes) {
 		m.Bytes, m.Origin = n, from
 	}
 }

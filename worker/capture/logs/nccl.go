@@ -199,7 +199,9 @@ func (j *Job) OtherWarnings(s section.Section, found []record.Finding) (out []re
 	}
 	isAccountedFor := func(w nccllog.Quote) bool {
 		d, isKnown := nccllog.Diagnose(w.Text)
-		isJudged := isKnown && slices.ContainsFunc(found, func(f record.Finding) bool { return f.ID == d.ID && f.Verdict != record.Pass })
+		isJudged := isKnown && slices.ContainsFunc(found, func(f record.Finding) bool {
+			return isOfCause(f.ID, d.ID) && f.Verdict != record.Pass
+		})
 		return isJudged && j.outcomeOf(s, w.Line-1) != undecided || explains(found, w.Text) ||
 			isQuoted(found, s.Lines[w.Line-1]) || isQuoted(found, w.Text)
 	}
@@ -210,7 +212,7 @@ func (j *Job) OtherWarnings(s section.Section, found []record.Finding) (out []re
 }
 
 func hasFailure(found []record.Finding, id string) bool {
-	return slices.ContainsFunc(found, func(f record.Finding) bool { return f.ID == id && f.Verdict == record.Fail })
+	return slices.ContainsFunc(found, func(f record.Finding) bool { return isOfCause(f.ID, id) && f.Verdict == record.Fail })
 }
 
 // messageFinding returns a finding about a message of NCCL. It names the usual cause, unless a finding has judged that cause.
@@ -219,7 +221,7 @@ func messageFinding(node, line string, verdict record.Verdict, found []record.Fi
 		Got: "warning of unknown cause", Want: "no such message", Remedy: nccllog.UnknownRemedy,
 		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}}}
 	d, ok := nccllog.Diagnose(line)
-	if ok && !slices.ContainsFunc(found, func(other record.Finding) bool { return other.ID == d.ID }) {
+	if ok && !slices.ContainsFunc(found, func(other record.Finding) bool { return isOfCause(other.ID, d.ID) }) {
 		f.Got, f.Remedy = d.What, d.Remedy
 	} else if verdict == record.Fail {
 		f.Got = nccllog.EndedTheJob

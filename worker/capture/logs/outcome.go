@@ -114,7 +114,9 @@ func (j *Job) CheckAddresses(s section.Section) []record.Finding {
 // CheckMemlock checks the locked-memory limit, and errors that it may have caused. A job that ran over RDMA had enough.
 func (j *Job) CheckMemlock(s section.Section) []record.Finding {
 	usedRDMA := slices.ContainsFunc(s.Lines, isVerbsChannel) && !s.Mentions("Using network Socket")
-	return j.checkWithOutcome(s, checkMemlock, func(id string) bool { return usedRDMA && id == findingid.Memlock })
+	limit := parseMemlock(s)
+	check := func(part section.Section) []record.Finding { return checkMemlock(part, limit) }
+	return j.checkWithOutcome(s, check, func(string) bool { return usedRDMA })
 }
 
 func isVerbsChannel(line string) bool {

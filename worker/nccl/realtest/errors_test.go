@@ -78,7 +78,7 @@ func TestBothCommandsExplainRealErrors(t *testing.T) {
 		{"multicast", "REALNCCL_FAIL=cuMulticastCreate NCCL_NVLS_ENABLE=1 NCCL_HOSTID=a JOB 0 1 2", false, findingid.GPUFabric, "(NVLS)"},
 		{"unknown", "NCCL_NET=absent JOB 0", false, findingid.NCCLMessage, "an error ended the job"},
 		{"healthy RDMA", "JOB 0 8", true, "", ""},
-		{"registration", "ulimit -l 64; setpriv --bounding-set -ipc_lock JOB 0 8", true, findingid.Memlock, "locked-memory limit"},
+		{"registration", "ulimit -l 64; setpriv --bounding-set -ipc_lock JOB 0 8", true, findingid.Memlock, "could not be"},
 		{"queue pair", "NCCL_IB_GID_INDEX=3 JOB 0 8", true, findingid.RDMAConnect, "an empty GID entry"},
 		{"shared memory", "mount -t tmpfs -o size=4k shm /dev/shm; NCCL_HOSTID=a JOB 0 1", true, findingid.Shm, "/dev/shm is full"},
 	}
