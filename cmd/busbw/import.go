@@ -192,9 +192,8 @@ func (im *importer) show(files []string, output string) error {
 	verdict.MarkEnd(&end, im.unread)
 	if im.profile == nil {
 		verdict.AddExpectation(&end, loaded.Results, files)
-	} else if !limits.JudgedAny() {
-		verdict.AdviseLargerSizes(&end, loaded.Results)
 	}
+	verdict.AdviseUnjudged(&end, loaded.Results, limits, files)
 	verdict.AdvisePlan(&end, loaded.Results, files)
 	im.unlisted.addNote(&end)
 	attached := conclusion.Attachments{Findings: attachedLimits(limits, format)}

@@ -103,7 +103,9 @@ func TestPlainImportHasAnExpectationAndAStep(t *testing.T) {
 		"\n33554432 8388608 float sum -1 19.56 1715.44 0.00 0 19.56 1715.44 0.00 0\n# Out of bounds values : 0 OK\n# Avg bus bandwidth : 0\n"
 	excerpt, _, _ := strings.Cut(allReduceLog(loggedH100, 100, ""), "# Out of bounds")
 	for name, c := range map[string]struct{ log, expected, next string }{
-		"just normal":               {allReduceLog(loggedH100, 346, ""), "at least 345 GB/s", ""},
+		"just above the minimum":    {allReduceLog(loggedH100, 346, ""), "below", profile.NVLSRemedy},
+		"rings on request":          {allReduceLog(loggedH100, 346, "NCCL_ALGO set by environment to Ring"), "normal for rings", ""},
+		"rings by NCCL's choice":    {allReduceLog(loggedH100, 346, "AllReduce: 8 Bytes -> Algo RING proto LL"), "for rings", "fabric manager"},
 		"just too slow":             {allReduceLog(loggedH100, 344, ""), "on n0", "busbw check"},
 		"no network is assumed":     {allReduceLog(loggedH100, 30, "", ""), "depends", "--network PORTSxGBPS"},
 		"small sizes":               {logPassed, "unknown", "-e 8G"},
@@ -180,6 +182,24 @@ func TestImportSaysWhatOnlyCheckShows(t *testing.T) {
 		note := importedRows(t, file, "", nil, nil)["note"]
 		if !strings.Contains(note, want) || strings.HasSuffix(note, "busbw check --from "+file) != (want != "") {
 			t.Errorf("the note is %q, expected %q", note, want)
+		}
+	}
+}
+
+func TestASplitHasAShareIfItsGroupsSpanTheNodes(t *testing.T) {
+	for want, groupOf := range map[string]func(rank int) int{
+		"busbw accept":    func(rank int) int { return rank % 8 },
+		"without a split": func(rank int) int { return rank / 2 },
+	} {
+		var log strings.Builder
+		for r := range 16 {
+			fmt.Fprintf(&log, "#  Rank %d Group %d Pid %d on n%d device %d [0x1%[5]d] %s\n", r, groupOf(r), 100+r, r/8, r%8, loggedH100)
+		}
+		log.WriteString("2000000000 500000000 float sum -1 100000 20.00 20.00 0 100000 20.00 20.00 0\n")
+		text := "# Collective test starting: all_reduce_perf\n" + log.String() + "# Out of bounds values : 0 OK\n# Avg bus bandwidth : 20\n"
+		rows := importedRows(t, writeLog(t, text), "", profile.NewAuto().WithNetwork(record.Network{Ports: 8, Gbps: 400}), nil)
+		if !strings.Contains(rows["next"], want) || strings.Contains(rows["note"], "40 %") != (want == "busbw accept") {
+			t.Errorf("%q, expected %q", rows, want)
 		}
 	}
 }

@@ -81,6 +81,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	limits := verdict.ByProfile(profile, all)
 	c, shown, changes := verdict.OfFiles(files, loaded, limits)
 	verdict.AdvisePlan(&c, all, files)
+	verdict.AdviseUnjudged(&c, all, limits, files)
 	if format != fmtutil.HTMLFormat && format != fmtutil.MarkdownFormat {
 		shown = around
 	}

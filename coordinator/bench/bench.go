@@ -25,7 +25,7 @@ type commander interface {
 // Bench measures a request on one launch. Its fields become valid in this order:
 //   - the caller sets the exported ones.
 //   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory, and
-//     bootstrap, ncclWire, ncclHow and ncclLine. Survey sets only session, and nothing can be measured after it.
+//     bootstrap, ncclWire, ncclHow, ncclLine and ncclPorts. Survey sets only session, and nothing can be measured after it.
 //   - each case sets turnOf, byNode and ncclSockets, and adds to proved and connected. The first also sets addrsSent and inventoried.
 //   - a case on NCCL sets ncclKey, ncclIDs and ncclNotes. Its IDs hold until the groups change.
 //
@@ -74,6 +74,7 @@ type Bench struct {
 	bootstrap   bootstrap
 	byNode      []map[string]string // see EffectiveByNode
 	ncclLine    record.LineRate     // Machine.Line for NCCL
+	ncclPorts   int                 // Machine.Ports for NCCL
 	ncclSockets launch.Interfaces   // of the slowest node in the last case; zero if any node's rate is unknown
 }
 

@@ -300,6 +300,7 @@ func (b *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 	}
 	b.machine.Wire, b.machine.WireName, b.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how
 	rates := lineRates(nodes, used, mtu)
+	b.machine.Ports = fewestPorts(nodes, used)
 	b.machine.Line, b.machine.LineOfOnePort = lowestRate(rates), lowestRate(lineRates(nodes, firstPorts, mtu))
 	return []string{"NIC line rate: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, used, mtu))}
 }

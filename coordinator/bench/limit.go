@@ -50,6 +50,7 @@ type Machine struct {
 
 	// The line rate of the slowest node, with all ports of its ranks and with one of each. Bound does not use them.
 	Line, LineOfOnePort record.LineRate
+	Ports               int // the RDMA ports of Line
 }
 
 // Bound returns the limit of busbw in GB/s per rank, with its name and source. A group has n ranks on k nodes, and

@@ -38,6 +38,13 @@ func lowestRate(rates []record.LineRate) (lowest record.LineRate) {
 	return lowest
 }
 
+// fewestPorts returns the number of ports of the node that has the fewest. Those that a rank uses together count as one.
+func fewestPorts(nodes []launch.OpenReply, ports func(launch.RDMA) []launch.Rail) int {
+	return slices.Min(sliceutil.Map(nodes, func(n launch.OpenReply) int {
+		return len(sliceutil.GroupBy(ports(n.RDMA), func(r launch.Rail) string { return r.Name }))
+	}))
+}
+
 // firstPorts returns one port of each rank.
 func firstPorts(r launch.RDMA) []launch.Rail {
 	return sliceutil.Map(r.Rails, func(rail launch.Rail) launch.Rail {
@@ -81,15 +88,21 @@ func (b *Bench) lineRateOf(m Machine, c Case, k int, l *record.Limit) record.Lin
 		return record.LineRate{}
 	}
 	line := record.LineRate{GBps: m.Wire / float64(len(b.Nodes))}
+	usesOneRank := c.pairs == nil && record.Traffic{Op: c.op, Ranks: len(c.groups[0]), Nodes: k}.UsesOneRank()
 	if record.IsLowerRate(m.Line.GBps, line.GBps) {
 		line = m.Line
-	} else if l.IsLineRate() {
+	} else if l.IsLineRate() && !usesOneRank {
 		return record.LineRate{} // the limit shows it
 	}
 	if c.pairs != nil {
 		return line.Among(float64(c.railsAtOnce()))
 	}
-	return line.Among(float64(len(c.groups)*k) / float64(len(b.Nodes)))
+	users := float64(len(c.groups)*k) / float64(len(b.Nodes))
+	if usesOneRank {
+		ranksPerNode := len(c.groups) * len(c.groups[0]) / len(b.Nodes)
+		users, line.OneRank = max(users, float64(min(ranksPerNode, m.Ports))), true
+	}
+	return line.Among(users)
 }
 
 // railsAtOnce returns on how many rails a test of pairs loads a node.

@@ -71,3 +71,22 @@ func TestLineRateOfPairs(t *testing.T) {
 		}
 	}
 }
+
+func TestSendRecvHasThePortOfOneRank(t *testing.T) {
+	first, second := inSlot("a:1", 28), inSlot("b:1", 28)
+	for name, rails := range map[string][]launch.Rail{"own ports": {first, second}, "a shared port": {first, first}} {
+		b := newTestBench(2, 2)
+		b.verbs, b.machine.Shared, b.req.Engines = &record.Verbs{}, 1, []string{record.NativeEngine, record.NCCLEngine}
+		nodes := slices.Repeat([]launch.OpenReply{{RDMA: launch.RDMA{Rails: rails, Ports: rails}}}, 2)
+		b.setWireLimit(nodes, nil)
+		b.setNCCLWireLimit(nodes)
+		for _, nccl := range []bool{false, true} {
+			r := record.Result{Op: "sendrecv", Scope: record.GlobalScope, Ranks: 4, Nodes: 2, Groups: 1}
+			r.Limit = b.limitOf(Case{op: collectives.SendRecv, nccl: nccl, groups: [][]int{{0, 1, 2, 3}},
+				params: collectives.Params{Nodes: []int{0, 0, 1, 1}}})
+			if got := r.Ceiling(); math.Abs(got.GBps-edrPayload) > 1e-9 || !got.Line.OneRank {
+				t.Errorf("%s, NCCL %t: %g GB/s, expected %g for one rank", name, nccl, got.GBps, edrPayload)
+			}
+		}
+	}
+}

@@ -296,6 +296,7 @@ func (b *Bench) limitOf(c Case) *record.Limit {
 	m := b.machine
 	if c.nccl {
 		m.Wire, m.WireName, m.WireHow, m.Line = b.ncclWire, record.LineRateLimit, b.ncclHow, b.ncclLine
+		m.Ports = b.ncclPorts
 	}
 	return b.limitOn(m, c)
 }

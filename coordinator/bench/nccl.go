@@ -109,7 +109,7 @@ func (b *Bench) setNCCLWireLimit(nodes []launch.OpenReply) []string {
 	}
 	b.ncclWire, b.ncclHow = least*float64(len(nodes)), how
 	rates := lineRates(nodes, likelyPortsOfNCCL, maxMTU)
-	b.ncclLine = lowestRate(rates)
+	b.ncclLine, b.ncclPorts = lowestRate(rates), fewestPorts(nodes, likelyPortsOfNCCL)
 	return []string{"NIC line rate for NCCL: " + b.describeLineRate(rates, least, how+b.slowestPortsOn(nodes, allowed, maxMTU))}
 }
 
@@ -151,6 +151,7 @@ func (b *Bench) setSocketLimit(c Case, res *record.Result) {
 	m, names := b.machine, textfmt.Clean(b.ncclSockets.Names, 100)
 	m.Wire, m.WireName = b.ncclSockets.LineGBps*float64(len(b.Nodes)), record.LineRateLimit
 	m.WireHow, m.Line = "speed that the kernel reports for "+names, b.ncclSockets.Narrowed
+	m.Ports = 0
 	res.Limit = b.limitOn(m, c)
 	measured := record.MergeLaunches([]record.Result{*res})
 	if share, _ := measured.Share(); share > record.LimitTolerance { // that must not make the result invalid

@@ -108,7 +108,12 @@ func predictBand(p *profile.Profile, s profile.Shape) profile.Band {
 	if c.checkNCCL(s.Op, s.Bytes, s.Nodes) != nil {
 		return profile.Band{}
 	}
-	system := new(c.NCCLSystem()).WithGPUs(s.RanksPerNode)
+	system := c.NCCLSystem()
+	if s.NoSwitch {
+		system = system.WithGPUs(profile.SwitchlessGPUs)
+	}
+	system.NoSwitch, system.NoNVLS = s.NoSwitch, s.NoNVLS
+	system = system.WithGPUs(s.RanksPerNode)
 	got := Prediction{Op: s.Op, Ranks: s.Nodes * s.RanksPerNode}
 	got.Bytes = RoundSize(s.Op, s.Bytes, got.Ranks)
 	times := system.Predict(s.Op, got.Bytes, s.Nodes)

@@ -117,6 +117,32 @@ func (p *Profile) StatedNetwork(gpus int) record.Network {
 	return n
 }
 
+// OwnPorts returns how many ports of --network are nearest to so many of a node's GPUs. Where StatedNetwork is an upper bound,
+// this is the likely number: a node of unknown type is taken to have a GPU for each port, up to those of a full board.
+func (p *Profile) OwnPorts(gpus int) int {
+	const fullBoard = 8
+	if !p.isOrdered() {
+		return 0
+	}
+	ports := p.NICs.network().Ports
+	all := max(1, min(ports, fullBoard))
+	if p.GPUs != nil && p.GPUs.Count > 0 {
+		all = min(all, p.GPUs.Count)
+	}
+	return min(p.StatedNetwork(gpus).Ports, (ports*gpus+all-1)/all)
+}
+
+// WithoutLimit returns the results of the tests to which no limit of a collective applies at any size.
+func (p *Profile) WithoutLimit(results []record.Result) []*record.Result {
+	measurements, judged := p.measurements(results, nil, true), map[testKey]bool{}
+	for i := range p.Limits {
+		for _, g := range p.Limits[i].pick(measurements, false) {
+			judged[testOf(g.result)] = true
+		}
+	}
+	return sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return !judged[testOf(r)] })
+}
+
 // warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
 func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
 	last := best

@@ -1,6 +1,8 @@
 package profile
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -16,6 +18,21 @@ func excludesNVLS(r *record.Result) bool {
 	excluding := strings.Contains(algorithms, "^")
 	notAllowed := algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
 	return r.Config["NCCL_NVLS_ENABLE"] == "0" || notAllowed || !switchCanReduce(r)
+}
+
+// cannotUseNVLS is excludesNVLS, or an NCCL before 2.17, which added NVLS.
+func cannotUseNVLS(r *record.Result) bool {
+	var minor int
+	_, err := fmt.Sscanf(cmp.Or(r.Effective[record.NCCLVersion], r.Config["nccl_version"]), "2.%d", &minor)
+	return excludesNVLS(r) || err == nil && minor < 17
+}
+
+// choseRings reports whether a result shows that NCCL used rings instead of NVLS.
+func choseRings(r *record.Result) bool {
+	if algorithm := r.Effective[record.NCCLAlgorithm]; algorithm != "" {
+		return strings.EqualFold(algorithm, "ring")
+	}
+	return r.Effective[record.NCCLRanRings] != "" && !ranNVLS(r)
 }
 
 // switchCanReduce follows ncclNvlsSupported in NCCL's src/include/device.h. What a log does not state is taken to be possible.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/collectives"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -15,13 +16,18 @@ type Shape struct {
 	Bytes               int64
 	Nodes, RanksPerNode int
 	NoRack              bool // NVLink joins no nodes, even if the profile says so
+	NoSwitch            bool // the board has SwitchlessGPUs, with direct links
+	NoNVLS              bool
 }
 
 // A Band is the range of the bus bandwidth that healthy clusters reach, in GB/s.
 type Band struct{ Slow, Fast float64 }
 
-func (b Band) String() string {
-	return fmt.Sprintf("busbw plan predicts %s to %s GB/s", textfmt.PreciseRate(b.Slow), textfmt.PreciseRate(b.Fast))
+func (b Band) String() string { return "busbw plan predicts " + b.Range() + " GB/s" }
+
+// Range returns both ends without their unit.
+func (b Band) Range() string {
+	return textfmt.PreciseRate(b.Slow) + " to " + textfmt.PreciseRate(b.Fast)
 }
 
 // A Predictor returns the band of NCCL for a shape, or false if it has none.
@@ -31,7 +37,7 @@ type Predictor func(Shape) (Band, bool)
 // healthy results is outside its band.
 const hopelessShare = 0.5
 
-// band returns the prediction for a measurement. predict may be nil.
+// band returns the prediction for a measurement, on any board that it may have run on. predict may be nil.
 func (p *Profile) band(predict Predictor, g *measurement) (Band, bool) {
 	r := g.result
 	if predict == nil || !r.OnNCCL() {
@@ -40,7 +46,32 @@ func (p *Profile) band(predict Predictor, g *measurement) (Band, bool) {
 	if g.nodes < 1 || r.Ranks < 2 || r.Ranks%g.nodes != 0 {
 		return Band{}, false
 	}
-	return predict(Shape{Op: g.op, Bytes: r.Bytes, Nodes: g.nodes, RanksPerNode: r.Ranks / g.nodes, NoRack: g.domain == ""})
+	shape := g.shape()
+	band, ok := predict(shape)
+	if ok && p.mayLackSwitch(g) {
+		shape.NoSwitch = true
+		direct, _ := predict(shape)
+		band.Slow = min(band.Slow, direct.Slow)
+	}
+	return band, ok
+}
+
+func (g *measurement) shape() Shape {
+	r := g.result
+	return Shape{Op: g.op, Bytes: r.Bytes, Nodes: g.nodes, RanksPerNode: r.Ranks / g.nodes, NoRack: g.domain == "",
+		NoNVLS: g.nodes == 1 && (cannotUseNVLS(r) || choseRings(r))}
+}
+
+// SwitchlessGPUs is the number of GPUs on the HGX boards without NVSwitch, which exist for A100, H100 and H200.
+const SwitchlessGPUs = 4
+
+// mayLackSwitch reports whether a test within a node may have run on such a board.
+func (p *Profile) mayLackSwitch(g *measurement) bool {
+	r := g.result
+	gpu := hardware.GPUOf(r.GPUModelName())
+	hasSuchBoard := gpu.Form == hardware.Board && (gpu.Family == hardware.Ampere || gpu.Family == hardware.Hopper)
+	statesLargerBoard := !p.AsFound && p.GPUs != nil && p.GPUs.Count > SwitchlessGPUs
+	return g.nodes == 1 && hasSuchBoard && !statesLargerBoard && r.TotalRanks() <= SwitchlessGPUs*max(1, r.Nodes)
 }
 
 // excuseScale turns a missed limit into a warning if the limit is extrapolated to so many nodes, and the result is within the

@@ -13,24 +13,27 @@ func predict200To300(Shape) (Band, bool) { return Band{Slow: 200, Fast: 300}, tr
 
 func TestShapeThatIsPredicted(t *testing.T) {
 	for _, c := range []struct {
-		rule, engine, domain, want string
-		nodes, ranks               int
+		rule, engine, domain string
+		nodes, ranks         int
+		want                 Shape
 	}{
-		{"three nodes", "nccl", "", "[{alltoall 64 3 8 true}] true", 3, 24},
-		{"in a rack", "nccl", InsideDomain, "[{alltoall 64 2 1 false}] true", 2, 2},
-		{"not on NCCL", "native", "", "[] false", 3, 24},
-		{"unknown nodes", "nccl", "", "[] false", 0, 24},
-		{"one rank", "nccl", "", "[] false", 1, 1},
-		{"unequal nodes", "nccl", "", "[] false", 3, 25},
+		{"three nodes", "nccl", "", 3, 24, Shape{Op: collectives.AllToAll, Bytes: 64, Nodes: 3, RanksPerNode: 8, NoRack: true}},
+		{"in a rack", "nccl", InsideDomain, 2, 2, Shape{Op: collectives.AllToAll, Bytes: 64, Nodes: 2, RanksPerNode: 1}},
+		{"not on NCCL", "native", "", 3, 24, Shape{}},
+		{"unknown nodes", "nccl", "", 0, 24, Shape{}},
+		{"one rank", "nccl", "", 1, 1, Shape{}},
+		{"unequal nodes", "nccl", "", 3, 25, Shape{}},
 	} {
-		var asked []Shape
+		var asked Shape
 		g := &measurement{op: collectives.AllToAll, nodes: c.nodes, domain: c.domain,
 			result: &record.Result{Engine: c.engine, Ranks: c.ranks, Bytes: 64}}
 		_, ok := new(Profile).band(func(s Shape) (Band, bool) {
-			asked = append(asked, s)
+			asked = s
 			return Band{}, true
 		}, g)
-		expectThat(t, c.rule, c.want, asked, ok)
+		if asked != c.want || ok != (c.want != Shape{}) {
+			t.Errorf("%s: %+v, %t, expected %+v", c.rule, asked, ok, c.want)
+		}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
 	"busbw/reports/conclusion"
@@ -17,10 +16,18 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// minBandwidthBytes is the size below which latency keeps a collective far from the bandwidth of its links. It is our choice.
-const minBandwidthBytes = 16 << 20
+const (
+	// minBandwidthBytes is the size below which latency keeps a collective far from the bandwidth of its links. It is our choice.
+	minBandwidthBytes = 16 << 20
+	// minLimitBytes is the size from which the shares of the built-in profiles apply.
+	minLimitBytes = 1 << 30
+)
 
-const nextLargerSizes = "measure larger sizes (-b 8 -e 8G -f 2), and import that log"
+const (
+	nextLargerSizes = "measure larger sizes (-b 8 -e 8G -f 2), and import that log"
+	nextPlainTest   = "run all_reduce_perf -b 8 -e 8G -f 2 without a split, and import its whole log"
+	nextCheckOfNode = conclusion.NextCheck + "  # on that node: it finds narrow or missing links"
+)
 
 // An expectation is what a test should reach, and the step that decides or explains whether it does.
 type expectation struct {
@@ -36,13 +43,13 @@ const (
 	tooSmall
 	reached
 	undecided
-	missed
 )
 
 // AddExpectation says what the imported tests should reach, or how to find that out. It is for files that no profile judges, and
-// leaves the verdict as it is. Of several tests, it takes the one that needs attention most.
+// leaves the verdict as it is. Of several tests, it takes the one that needs attention most. A slow node that AddYardsticks has
+// named goes before all.
 func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []string) {
-	if !c.OK() {
+	if !c.OK() || c.Expected != "" {
 		return
 	}
 	tests := sliceutil.Filter(results, func(r record.Result) bool {
@@ -70,17 +77,31 @@ func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []s
 	c.Expected, c.Next = first.text, cmp.Or(c.Next, first.next)
 }
 
-// AdviseLargerSizes gives a next step to logs of NCCL that no limit has judged, if they end below the sizes that have limits.
-func AdviseLargerSizes(c *conclusion.Conclusion, results []record.Result) {
-	const minLimitBytes = 1 << 30 // of the shares in built-in profiles
-	isSmall := func(r record.Result) bool {
-		return r.IsImported() && usesNCCL(&r) && r.Ranks != 1 && r.Bytes < minLimitBytes
-	}
+// AdviseUnjudged gives a next step to logs of NCCL that neither a limit of the profile nor a share of their ports has judged.
+func AdviseUnjudged(c *conclusion.Conclusion, results []record.Result, limits Limits, files []string) {
+	logged := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool {
+		return r.IsImported() && usesNCCL(r) && r.Ranks != 1
+	})
 	hasStep := c.Next != "" && c.Next != conclusion.NextWholeLog
-	if c.OK() && !hasStep && len(results) > 0 && sliceutil.All(results, isSmall) {
+	if limits.profile == nil || limits.JudgedAny() || !c.OK() || hasStep || len(logged) == 0 {
+		return
+	}
+	large := sliceutil.Filter(logged, isLarge)
+	unrated := sliceutil.Filter(large, func(r *record.Result) bool { return r.Nodes != 1 && r.Limit == nil })
+	switch {
+	case len(large) == 0:
 		c.Next = nextLargerSizes
+	case len(unrated) == 0 || c.Next != "":
+	case !slices.ContainsFunc(unrated, canHaveLineRate):
+		c.Next = nextPlainTest
+	case limits.profile.StatedNetwork(1).Ports > 0:
+		c.Next = "the test is faster than --network allows; state all ports of a node: " + importAgain(files, "--network", "PORTSxGBPS")
+	default:
+		c.Next = importAgain(files, "--network", "PORTSxGBPS") + limits.profile.Flags()
 	}
 }
+
+func isLarge(r *record.Result) bool { return r.NominalBytes() >= minLimitBytes }
 
 func isPortTest(r *record.Result) bool {
 	return !usesNCCL(r) && strings.HasSuffix(r.Op, naming.Bandwidth)
@@ -105,6 +126,8 @@ func expect(results []record.Result, files []string) expectation {
 		return expectOfNode(results, &r, files)
 	case r.Nodes > 1 && hardware.GPUOf(r.GPUModelName()).Form == hardware.Rack:
 		return expectation{"depends on whether the nodes share an NVLink domain", importAgain(files, "--profile", "auto"), undecided}
+	case r.Nodes > 1 && !slices.ContainsFunc(sliceutil.Pointers(results), canHaveLineRate):
+		return expectation{"unknown: busbw cannot tell what this test sends through a node's ports", nextPlainTest, undecided}
 	case r.Nodes > 1:
 		return expectation{"depends on a node's ports, which the log does not show (such as --network 8x400)",
 			importAgain(files, "--network", "PORTSxGBPS"), undecided}
@@ -115,21 +138,10 @@ func expect(results []record.Result, files []string) expectation {
 
 // expectOfNode returns the expectation within one node, where no network matters. largest is one of results.
 func expectOfNode(results []record.Result, largest *record.Result, files []string) expectation {
-	const nextCheck = conclusion.NextCheck + "  # on that node: it finds narrow or missing links"
-	gpus := fmt.Sprintf("%d × %s", largest.Ranks, textfmt.SanitizeCell(largest.GPUModelName()))
-	auto := profile.NewAuto().For(profile.FoundInResults(results))
-	if usual, ok := auto.Usual(results, plan.PredictorOf(auto)); ok {
-		text := fmt.Sprintf("%s on %s: %s; ", textfmt.SanitizeCell(usual.Test), gpus, usual.Text)
-		got := textfmt.PreciseRate(usual.GBps) + " GB/s"
-		if usual.GBps >= usual.MinGBps {
-			return expectation{text + got + " is normal", "", reached}
-		}
-		if usual.Node != "" {
-			got += " on " + textfmt.SanitizeNode(usual.Node)
-		}
-		return expectation{text + got + " is " + textfmt.Percent(1-usual.GBps/usual.MinGBps) + " below that", nextCheck, missed}
+	if ranged := sliceutil.Filter(usualOf(nil, results), hasRange); len(ranged) > 0 {
+		return expectation{describeUsual(slices.MinFunc(ranged, byNeed), len(ranged) > 1), "", reached}
 	}
-	e := expectation{"unknown: busbw has no published result for this test on " + gpus, nextCheck, undecided}
+	e := expectation{"unknown: busbw has no published result for this test on " + gpusOf(largest), nextCheckOfNode, undecided}
 	mayHavePeerAccess := largest.OnNCCL() && !hardware.GPUOf(largest.GPUModelName()).Has(hardware.NoGPUDirect)
 	if name := profile.WithLimitFor(results); name != "" {
 		e.text, e.next = "profile "+name+" has a limit, if the node is of that type", importAgain(files, "--profile", name)

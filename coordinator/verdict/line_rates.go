@@ -3,6 +3,7 @@ package verdict
 import (
 	"fmt"
 	"slices"
+	"strconv"
 
 	"busbw/collectives"
 	"busbw/coordinator/bench"
@@ -27,6 +28,8 @@ func SetStatedLineRates(p *profile.Profile, lists ...[]record.Result) {
 			}
 			if slices.ContainsFunc(run, exceedsLimit) {
 				withdrawLineRate(run)
+			} else {
+				narrowToOwnPorts(fitted, run)
 			}
 		}
 	}
@@ -34,14 +37,11 @@ func SetStatedLineRates(p *profile.Profile, lists ...[]record.Result) {
 
 // statedLineRate returns the highest busbw that the stated ports allow a result, or nil.
 func statedLineRate(p *profile.Profile, r *record.Result) *record.Limit {
-	op, err := collectives.ParseOp(r.Op)
-	groups := max(1, r.Groups)
-	spansAllNodes := r.Scope == record.CrossScope || r.Scope == record.GlobalScope && groups == 1
-	avoidsPorts := r.OneMachine || ncclpath.Of(r.Effective).NVLink
-	hasSeveralNodes := r.Nodes > 1 && r.Ranks >= r.Nodes
-	if err != nil || !hasSeveralNodes || !spansAllNodes || avoidsPorts {
+	if !canHaveLineRate(r) {
 		return nil
 	}
+	op, _ := collectives.ParseOp(r.Op)
+	groups := max(1, r.Groups)
 	n := p.StatedNetwork(r.Ranks * groups / r.Nodes)
 	perNode := float64(n.Ports) * n.Gbps / 8
 	rates := bench.Machine{Wire: perNode * float64(r.Nodes), WireName: record.LineRateLimit}
@@ -50,6 +50,50 @@ func statedLineRate(p *profile.Profile, r *record.Result) *record.Limit {
 		return nil
 	}
 	return &record.Limit{Name: name, GBps: gbps, Rate: perNode, Each: "node", How: fmt.Sprintf("%d × %g Gb/s of --network", n.Ports, n.Gbps)}
+}
+
+// canHaveLineRate reports whether it is known what a result sends through the ports of its nodes.
+func canHaveLineRate(r *record.Result) bool {
+	_, err := collectives.ParseOp(r.Op)
+	avoidsPorts := r.OneMachine || ncclpath.Of(r.Effective).NVLink
+	return err == nil && spansAllNodes(r) && !avoidsPorts
+}
+
+// spansAllNodes reports whether a result has several nodes, and each of its groups has ranks on all of them.
+func spansAllNodes(r *record.Result) bool {
+	switch {
+	case r.Nodes < 2 || r.Ranks < r.Nodes:
+		return false
+	case r.Scope != record.GlobalScope:
+		return r.Scope == record.CrossScope
+	case r.Split != nil:
+		return r.Split.Nodes == r.Nodes && r.Split.Ranks == nil
+	}
+	return r.Groups <= 1 || r.Effective[record.GroupNodes] == strconv.Itoa(r.Nodes)
+}
+
+// narrowToOwnPorts makes the shares of a run's tests those of the ports that their GPUs can use.
+func narrowToOwnPorts(p *profile.Profile, run []*record.Result) {
+	rated := sliceutil.Filter(run, func(r *record.Result) bool { return r.Limit != nil })
+	for _, sizes := range sliceutil.GroupBy(rated, testOf) {
+		r := sizes[0]
+		op, _ := collectives.ParseOp(r.Op)
+		groups, gpus := max(1, r.Groups), r.TotalRanks()/r.Nodes
+		line, ports := r.LineRate(), p.OwnPorts(gpus)
+		line.OneRank = record.Traffic{Op: op, Ranks: r.Ranks, Nodes: r.Nodes}.UsesOneRank()
+		if line.OneRank {
+			ports = min(ports, groups*((ports+gpus-1)/gpus))
+		}
+		part := float64(ports) / float64(p.StatedNetwork(gpus).Ports)
+		share := bestShare(sizes).share
+		if hasUsedMore := share > part && !isLowShare(share); hasUsedMore || part == 1 && !line.OneRank {
+			continue
+		}
+		line.GBps *= part
+		for _, r := range sizes {
+			r.Limit.Line = line
+		}
+	}
 }
 
 func exceedsLimit(r *record.Result) bool {

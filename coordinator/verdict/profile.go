@@ -18,7 +18,8 @@ type Limits struct {
 	Notes    []string // what the limits assume about the hardware
 
 	profile      *profile.Profile
-	obstacle     string   // why a run could not measure what the limits are for; "" if unknown
+	obstacle     string // why a run could not measure what the limits are for; "" if unknown
+	withoutLimit []*record.Result
 	beyondMemory []string // the limits whose sizes were asked for, but do not fit the GPUs
 }
 
@@ -47,6 +48,7 @@ func ByProfile(p *profile.Profile, results []record.Result) Limits {
 	for _, n := range networks {
 		fitted := p.For(profile.FoundInResults(byNetwork[n]))
 		l.Findings = append(l.Findings, fitted.Rates(byNetwork[n], plan.PredictorOf(fitted))...)
+		l.withoutLimit = append(l.withoutLimit, fitted.WithoutLimit(byNetwork[n])...)
 		l.beyondMemory = append(l.beyondMemory, fitted.BeyondMemory(byNetwork[n])...)
 		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
 		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {

@@ -27,7 +27,7 @@ type Conclusion struct {
 	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
 
 	Path     string `json:"path,omitempty"`       // on NCCL: what carried the data
-	Expected string `json:"expected,omitempty"`   // imports without a profile: what such GPUs should reach
+	Expected string `json:"expected,omitempty"`   // plain imports, and slow nodes: what such GPUs usually reach
 	Faster   string `json:"faster,omitempty"`     // runs of several algorithms: which is faster at which sizes
 	Advice   string `json:"advice,omitempty"`     // sweeps: what to set, and why
 	Cost     string `json:"cost,omitempty"`       // sweeps and comparisons: GPU memory, start-up time and channels

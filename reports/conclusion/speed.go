@@ -333,8 +333,9 @@ func utilizationText(m *record.Measurement, subject string) string {
 	if why := m.WhyAboveRing(); why != "" {
 		return text + "; " + why
 	}
-	hasPortsOfSeveralRanks := m.Ceiling().Line.GBps > 0 && m.Scope == record.GlobalScope && m.Ranks > m.NodesPerGroup()
-	if m.Op == collectives.SendRecv.String() && hasPortsOfSeveralRanks && share < healthyPortShare {
+	line := m.Ceiling().Line
+	hasPortsOfSeveralRanks := line.GBps > 0 && !line.OneRank && m.Ranks > m.NodesPerGroup() // as releases before 0.11 stored it
+	if m.Op == collectives.SendRecv.String() && m.Scope == record.GlobalScope && hasPortsOfSeveralRanks && share < healthyPortShare {
 		return text + "; in sendrecv, only one rank per node sends to another node"
 	}
 	return text

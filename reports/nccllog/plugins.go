@@ -22,6 +22,7 @@ type job struct {
 	provider        string // of libfabric
 	libfabricErrors []string
 	ranNVLS         bool
+	ranRings        bool
 	largest         communicator
 	networks        ncclpath.HostNetworks
 
@@ -57,9 +58,13 @@ func (l *Log) EndJob() {
 // RanNVLS reports whether the TUNING lines of the current job show a collective on NVLink SHARP.
 func (l *Log) RanNVLS() bool { return l.job.ranNVLS }
 
-// noteAlgorithm reads a line such as "AllReduce: 8192 Bytes -> Algo NVLS_TREE". Before 2.24, the two are 4 and 5.
+// RanRings is RanNVLS for rings.
+func (l *Log) RanRings() bool { return l.job.ranRings }
+
+// noteAlgorithm reads a line such as "AllReduce: 8192 Bytes -> Algo NVLS_TREE". Before 2.24, rings are 1, and NVLS is 4 or 5.
 func (l *Log) noteAlgorithm(message []byte) {
 	_, name, _ := bytes.Cut(message, []byte(" Bytes -> Algo "))
+	l.job.ranRings = l.job.ranRings || bytes.HasPrefix(name, []byte("RING ")) || bytes.HasPrefix(name, []byte("1 "))
 	for _, nvls := range [...]string{"NVLS", "4 ", "5 "} {
 		l.job.ranNVLS = l.job.ranNVLS || bytes.HasPrefix(name, []byte(nvls))
 	}

@@ -158,6 +158,8 @@ func (m *Measurement) lineRateText() string {
 	text := Ceiling{Line: m.LineRate()}.String()
 	t := m.traffic()
 	switch hasSeveralPerNode := t.spansNodes() && t.Ranks > t.Nodes; {
+	case m.LineRate().OneRank:
+		return text + " for the one rank that receives"
 	case hasSeveralPerNode && m.Groups*t.Nodes > m.Nodes:
 		return text + " per node and group"
 	case hasSeveralPerNode:

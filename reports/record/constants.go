@@ -123,7 +123,9 @@ const (
 	DeviceKind     = "kind"          // equal for devices that should perform alike
 	DeviceSlotGbps = "slot gbps"     // data that the PCIe links of the test are built to carry, Gb/s
 
-	NCCLRanNVLS     = "nccl nvls" // in an imported result: "ran" if its log shows NVLS at any size
+	NCCLRanNVLS     = "nccl nvls"       // in an imported result: "ran" if its log shows NVLS at any size
+	NCCLRanRings    = "nccl rings"      // likewise, for rings
+	GroupNodes      = "nodes per group" // in an imported split: how many nodes each group spans, if that is equal
 	NCCLVersion     = "nccl version"
 	NCCLLibrary     = "nccl library"    // its path, unless the dynamic loader found it
 	GPURegistration = "gpu direct rdma" // how GPU memory was registered; Result.Staged has the path that data took

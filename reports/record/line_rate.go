@@ -17,6 +17,7 @@ const (
 type LineRate struct {
 	GBps       float64 `json:"gb_per_s"`
 	NarrowedBy string  `json:"narrowed_by,omitempty"` // what carries less than the ports themselves
+	OneRank    bool    `json:"one_rank,omitempty"`    // only the ports of one rank count; see Traffic.UsesOneRank
 }
 
 // Label names the rate.
@@ -75,7 +76,10 @@ func LineRateOf(ports []WiredPort) LineRate {
 		byCard[card] = min(byCard[card]+p.GBps, cmp.Or(p.SlotGBps, math.Inf(1)))
 	}
 	line := LineRate{GBps: sumOfRates(byName)}
-	for _, other := range []LineRate{{sumOfRates(byCable), NarrowedByCable}, {sumOfRates(byCard), NarrowedBySlot}} {
+	for _, other := range []LineRate{
+		{GBps: sumOfRates(byCable), NarrowedBy: NarrowedByCable},
+		{GBps: sumOfRates(byCard), NarrowedBy: NarrowedBySlot},
+	} {
 		if IsLowerRate(other.GBps, line.GBps) {
 			line = other
 		}

@@ -42,6 +42,11 @@ func (t Traffic) RootBytes() float64 {
 	}
 }
 
+// UsesOneRank reports whether only one of a node's ranks receives from other nodes, so that the ports of the others are idle.
+func (t Traffic) UsesOneRank() bool {
+	return (t.Op == collectives.SendRecv || t.Op == collectives.Gather) && t.Nodes > 1 && t.Ranks > t.Nodes
+}
+
 func (t Traffic) spansNodes() bool { return t.Nodes > 1 && t.Ranks >= t.Nodes }
 
 // dependsOnAlgorithm reports whether a ring sends more between nodes than it must, if a node has several ranks.

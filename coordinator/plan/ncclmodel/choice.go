@@ -173,7 +173,7 @@ func (j *job) heads() float64 {
 // nvlsRate returns 0 without NVSwitch, which nodes of up to four GPUs are assumed to lack.
 func (j *job) nvlsRate(op collectives.Op, a Algorithm) float64 {
 	limits, heads := j.GPU.limits(), j.heads()
-	if j.Domain <= 4 || j.local <= 2 || heads < 2 {
+	if j.NoNVLS || j.Domain <= 4 || j.local <= 2 || heads < 2 {
 		return 0
 	}
 	each := min(limits.channel, graphNVLinkShare*j.nvlink/(heads+1)) * limits.nvls * (heads - 1) / heads

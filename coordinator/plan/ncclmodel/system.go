@@ -85,6 +85,8 @@ type System struct {
 	GPUGuessed bool // GPU comes from GenerationAt, which widens the interval
 	Fabric     Fabric
 	SHARP      bool
+	NoNVLS     bool    // it is switched off, or does not work
+	NoSwitch   bool    // NVLink joins the GPUs of a node directly
 	Path       Path    // between GPUs without NVLink
 	GPUs, NICs int     // per node
 	Domain     int     // GPUs per NVLink domain
@@ -216,7 +218,7 @@ func (s *System) job(nodes int) job {
 }
 
 // isMesh reports whether each pair of GPUs has a link of its own, instead of a switch.
-func (s *System) isMesh() bool { return s.GPU == AMD && s.Domain <= s.GPUs }
+func (s *System) isMesh() bool { return (s.GPU == AMD || s.NoSwitch) && s.Domain <= s.GPUs }
 
 // rateAmong returns the GB/s from a GPU to the others of so many in its domain.
 func (s *System) rateAmong(gpus float64) float64 {

@@ -173,6 +173,12 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	if s.NCCL.RanNVLS() {
 		effective[record.NCCLRanNVLS] = "ran"
 	}
+	if s.NCCL.RanRings() {
+		effective[record.NCCLRanRings] = "ran"
+	}
+	if nodes := nodesPerGroup(run.devices); w.Groups > 1 && nodes > 0 {
+		effective[record.GroupNodes] = fmt.Sprint(nodes)
+	}
 	if len(effective) > 0 {
 		r.Effective = effective
 	}

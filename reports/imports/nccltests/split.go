@@ -423,3 +423,15 @@ func speed(r *row) float64 {
 	}
 	return 0
 }
+
+// nodesPerGroup returns how many hosts each group of a device list spans, or 0 if the groups differ in that.
+func nodesPerGroup(list []device) (nodes int) {
+	for _, group := range sliceutil.GroupBy(list, func(d device) int64 { return d.group }) {
+		hosts := len(sliceutil.GroupBy(group, func(d device) string { return d.host }))
+		if nodes != 0 && hosts != nodes {
+			return 0
+		}
+		nodes = hosts
+	}
+	return nodes
+}
