@@ -81,3 +81,13 @@ func TestIdleClockIsNotTheLowestUnderLoad(t *testing.T) {
 	}
 	expectThat(t, "MHz", "1700", log.UpdateChecks(nil)[0].Measured.Value)
 }
+
+func TestClockOfAGPUThatIsNeverBusyDoesNotPass(t *testing.T) {
+	var log BurnLog
+	log.Add(BurnReading{})
+	log.AddCheck(record.Finding{ID: findingid.GPUClocks, Verdict: record.NA}, 0)
+	checks := log.UpdateChecks([]record.Finding{{ID: findingid.GPUClocks, Verdict: record.Pass}})
+	if len(checks) != 1 || checks[0].Verdict != record.NA {
+		t.Errorf("%+v, want one finding that does not apply", checks)
+	}
+}

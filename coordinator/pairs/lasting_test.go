@@ -215,3 +215,17 @@ func TestLateLossAfterFewRounds(t *testing.T) {
 		}
 	}
 }
+
+// Eight transfers of the first of four rails become faster, so new routes explain two losses on another.
+func TestGainsExcuseOnlyAsManyLossesAsARailHasOnAverage(t *testing.T) {
+	transfers := func(count, rail int, first, later float64) [][]Sample {
+		return slices.Repeat([][]Sample{{{B: 1, Rail: rail, Value: first}, {B: 1, Rail: rail, Value: later}}}, count)
+	}
+	for losses, want := range map[int]int{2: 0, 3: 3} {
+		c := lossCheck{Table: &Table{Rails: 4, streamed: true}, levels: []Level{{Slow: 44}}, perCycle: 1}
+		c.transfers = slices.Concat(transfers(8, 0, 24, 48), transfers(losses, 1, 48, 24))
+		if got := len(slices.Concat(c.losses(LongPartners, LongPartners, 1)...)); got != want {
+			t.Errorf("%d of %d losses count, want %d", got, losses, want)
+		}
+	}
+}

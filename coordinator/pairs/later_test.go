@@ -104,3 +104,13 @@ func TestOnlyANewFaultBecameSlow(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyALaterFailureClearsTheOtherEnd(t *testing.T) {
+	for verdict, isCleared := range map[record.Verdict]bool{record.Warn: false, record.Fail: true} {
+		earlier := &Report{Culprits: []Culprit{{Kind: Undecided, Nodes: []string{"a", "b"}, Verdict: record.Warn, GBps: 24}}}
+		later := &Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"a"}, Verdict: verdict, GBps: 24}}, Good: []string{"b"}}
+		if r := earlier.WithFindingsOf(later); slices.Contains(r.Good, "b") != isCleared {
+			t.Errorf("%s of a: %v pass", verdict, r.Good)
+		}
+	}
+}

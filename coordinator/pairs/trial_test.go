@@ -63,6 +63,7 @@ func TestEvidenceOfATrial(t *testing.T) {
 		{"mostly one partner", mostlyOnePartner, steady, record.Warn, 5},
 		{"the control keeps 91 %", twelveTimes, inTests(0.91, 0, 12, 12), record.Fail, 5},
 		{"the control keeps 89 %", twelveTimes, inTests(0.89, 0, 12, 12), record.Pass, 6},
+		{"the control was too fast in one round", twelveTimes, inTests(1.5, 1, 1, 3), record.Fail, 5},
 		{"the control is slow as often", twelveTimes, inTests(0.25, 1, 12, 12), record.Pass, 6},
 	} {
 		if r := judgeTrial(t, c.suspect, c.control); r.Verdict() != c.want || len(r.Good) != c.good {
@@ -72,6 +73,24 @@ func TestEvidenceOfATrial(t *testing.T) {
 	c := judgeTrial(t, twelveTimes, steady).Culprits[0]
 	if c.GBps != 12 || math.Abs(c.Want-40.8) > 1e-9 || *c.Unsteady != (Dips{Slow: 12, Tests: 180}) || c.Direction != OneWay {
 		t.Errorf("%+v with %+v", c, c.Unsteady)
+	}
+}
+
+// The first score has a chance of 0.00098, and the second of 0.00105. The third control is unsteady.
+func TestWorstPartnerAloneHoldsASuspectBack(t *testing.T) {
+	scores := []score{{strikes: 10}, {strikes: 25, ofControl: 7}, {ofControl: 30}}
+	slowIf := func(isSlow func(c score, testOfPartner int) bool) func(int) float64 {
+		return func(test int) float64 {
+			if isSlow(scores[test/3%3], test/9*3+test%3) {
+				return 0.25
+			}
+			return 1
+		}
+	}
+	suspect := slowIf(func(c score, i int) bool { return i < c.strikes })
+	control := slowIf(func(c score, i int) bool { return i >= c.strikes && i < c.strikes+c.ofControl })
+	if r := judgeTrial(t, suspect, control); !r.HoldsBack("n0") {
+		t.Errorf("%s, and %v pass", r.Verdict(), r.Good)
 	}
 }
 

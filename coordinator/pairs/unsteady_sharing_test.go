@@ -93,3 +93,14 @@ func TestSharedLinksThatBecomeSlowDoNotPass(t *testing.T) {
 		}
 	}
 }
+
+func TestSharedLinkDoesNotExplainOneSlowPairOfTwo(t *testing.T) {
+	f := newTimedFabric(4, 1, product())
+	f.measureUsual(Rounds(4, 0)...)
+	slow := Sample{A: 0, B: 1, Value: 24}
+	for besideGBps, want := range map[float64][]Sample{28: nil, 29: {slow}} {
+		if got := f.newScreen(true).slowestOfRails([]Sample{{A: 2, B: 3, Value: besideGBps}, slow}); !slices.Equal(got, want) {
+			t.Errorf("24 GB/s beside %g: %+v stand out", besideGBps, got)
+		}
+	}
+}

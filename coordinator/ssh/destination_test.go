@@ -10,8 +10,9 @@ import (
 func TestKeepsDestination(t *testing.T) {
 	advised := strings.Split(UnknownKey.Remedy(), "'")[1]
 	for command, want := range map[string]bool{
-		"":      true,
-		advised: true,
+		"":       true,
+		"ssh -q": true,
+		advised:  true,
 		"ssh -q -i key -oLogLevel=error -o 'userknownhostsfile /dev/null'": true,
 		advised + " -p 2222":      false,
 		advised + " -o Port=2222": false,

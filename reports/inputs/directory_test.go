@@ -39,6 +39,19 @@ func TestExpandKeepsLogsAndFaults(t *testing.T) {
 	}
 }
 
+func TestExpandKeepsALogThatOnlyWarns(t *testing.T) {
+	const log = "gpu1:7:7 [0] NCCL INFO NET/IB : No device found.\ngpu1:7:7 [0] NCCL INFO Using network Socket\n" +
+		"gpu1:7:7 [0] NCCL INFO comm 0x1 rank 0 nRanks 16 nNodes 2 localRanks 8 localRank 0 MNNVL 0\n" +
+		"gpu1:7:7 [0] NCCL INFO Channel 00/0 : 0[0] -> 8[0] [send] via NET/Socket/0\n"
+	path := filepath.Join(t.TempDir(), "nccl.log")
+	if err := os.WriteFile(path, []byte(log), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if files, leftOut, err := Expand([]string{filepath.Dir(path)}); err != nil || !slices.Equal(files, []string{path}) {
+		t.Errorf("%q, without %q; %v", files, leftOut, err)
+	}
+}
+
 func TestEditedLogBesideItsOriginal(t *testing.T) {
 	const original, lastGPU = "../../docs/examples/series/nodes-2.log", "simulated GPU\n#\n"
 	log, err := os.ReadFile(original)

@@ -41,6 +41,7 @@ func TestDifferentTestsAreNeverPooled(t *testing.T) {
 		"ConnectX-6":    func(r *record.Result) { r.Inventory = nic },
 		"2.21":          func(r *record.Result) { r.Effective = map[string]string{record.NCCLVersion: "2.21"} },
 		"native":        func(r *record.Result) { r.Engine = record.NativeEngine },
+		"managed":       func(r *record.Result) { r.Memory = "managed" },
 		"half":          func(r *record.Result) { r.Dtype = "half" },
 		"tree":          func(r *record.Result) { r.Algorithm = "tree" },
 		"TCP":           func(r *record.Result) { r.Link = "net/socket" },
@@ -123,8 +124,17 @@ func TestOneNodeJoinsASeriesOnlyAcrossSettingsOfTheNetwork(t *testing.T) {
 func TestCrashBeforeTheFirstRowIsACell(t *testing.T) {
 	good, crashed := logged("a", 2, 1), logged("b", 4, 1)
 	good.Config[record.ImportedGPU], crashed.Config[record.ImportedGPU] = "H100", "H100"
+	good.Op, crashed.Op, good.Root = "reduce", "reduce", new(0)
 	crashed.Dtype, crashed.Redop, crashed.Seconds, crashed.Error = "", "", nil, "no rows"
 	if cells := onlyTable(t, crashed, good).Cells; !cells[0].Valid() || cells[1].Valid() || cells[1].Nodes != 4 {
 		t.Error("want a result on 2 nodes, and a failure on 4")
+	}
+}
+
+func TestWrongDataWithoutAScopeSpoilsItsCell(t *testing.T) {
+	wrong := logged("b", 2, 1)
+	wrong.Scope, wrong.Wrong = "", new(int64(1))
+	if onlyTable(t, logged("a", 2, 1), wrong).Cells[0].Valid() {
+		t.Error("the cell has a bandwidth")
 	}
 }

@@ -263,6 +263,7 @@ func TestSlowdownsOfAnIdleGPU(t *testing.T) {
 		{"warm", live(gpu(0, 60, heat)), "warn: !idle"},
 		{"hot", live(gpu(0, 91, heat)), "fail: 91, 90"},
 		{"busy", live(gpu(50, 30, heat)), "warn: !idle"},
+		{"no maximum clock", live([]record.GPU{{UtilisationPct: new(99), ClockMHz: new(300), Throttle: []record.Throttle{heat}}}), "warn"},
 		{"with the power brake", live(gpu(0, 30, heat, record.ThrottlePowerBrake)), "fail"},
 		{"with the hardware's protection", live(gpu(0, 30, heat, record.ThrottleHardwareHeat)), "fail"},
 		{"with a hardware slowdown", live(gpu(0, 30, heat, bare)), "fail"},
