@@ -111,6 +111,9 @@ const acceptH100s = "busbw accept --join 10.0.0.1 --secret-file key --profile hg
 
 // The printed commands lead from three faults to one certificate.
 func TestFromFaultsToCertificate(t *testing.T) {
+	if testing.Short() {
+		t.Skip("three acceptances of 16 nodes; TestLastCommandAcceptsTheDelivery follows the printed commands too")
+	}
 	c := simulatedH100s(16)
 	c.SlowPorts, c.DownPorts = map[simcluster.Port]float64{{Node: 5, Rail: 2}: 0.42}, []simcluster.Port{{Node: 9, Rail: 6}}
 	c.SlowParts = map[simcluster.Part]float64{{Kind: simcluster.NVLinks, Node: 12, Index: 3}: 0.5}

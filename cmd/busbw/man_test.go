@@ -43,7 +43,7 @@ func TestManPages(t *testing.T) {
 	if err != nil {
 		skiptest.Missing(t, "man is not installed")
 	}
-	for _, p := range pages {
+	for _, p := range skiptest.First(2, pages) {
 		cmd := exec.Command(man, "--warnings", "-l", p)
 		cmd.Env = append(os.Environ(), "MANWIDTH=150", "LC_ALL=C.UTF-8", "MANPAGER=cat", "MAN_KEEP_FORMATTING=")
 		var errs strings.Builder

@@ -45,6 +45,7 @@ exec "$BUSBW" "$@"
 // TestManual tries every command in README.md and docs/: each line of a
 // fenced block without a language, or of sh, and each "$ " line of a console
 // block, page by page in one folder. What decides how is in try.
+// With -short, only the commands of README.md run.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	seats := make(chan bool, 2)
@@ -54,9 +55,13 @@ func TestManual(t *testing.T) {
 			seats <- true
 			defer func() { <-seats }()
 			p := newPage(t, name)
+			try, runs := p.try, !testing.Short() || name == filepath.Join(top, "README.md")
+			if !runs {
+				try = func(_ *testing.T, line string) error { return checkLine(line) }
+			}
 			for _, b := range p.blocks {
 				for _, c := range b.commands {
-					if err := p.try(t, c.text); err != nil {
+					if err := try(t, c.text); err != nil {
 						t.Errorf("%s:%d: %s\n%v", name, c.line, c.text, err)
 					}
 				}
@@ -72,7 +77,7 @@ func TestManual(t *testing.T) {
 			}
 			if *samples {
 				p.write(t)
-			} else {
+			} else if runs {
 				p.checkSamples(t)
 			}
 		})
@@ -112,7 +117,15 @@ func (p *page) try(t *testing.T, line string) error {
 			if err := errors.Join(p.joins(t, w[i+1:]), p.measureHere(t, w[i+1:])); err != nil {
 				return err
 			}
-		} else if i >= 0 {
+		}
+	}
+	return checkLine(line)
+}
+
+// checkLine checks the commands of a line without running them.
+func checkLine(line string) error {
+	for _, w := range words(line) {
+		if i := slices.Index(w, "busbw"); i >= 0 {
 			if err := checkUsage(w[i+1:], true); err != nil {
 				return err
 			}

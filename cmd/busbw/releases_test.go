@@ -55,17 +55,17 @@ func TestFilesOfReleases(t *testing.T) {
 	maps.Copy(fourth, third)
 	fifth := checks{"profiles with shares": checkStoredShares}
 	maps.Copy(fifth, fourth)
-	const newest = "6c8af531"
+	const oldest, newest = "89571d8", "6c8af531"
 	releases := map[string]checks{
-		"89571d8": first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, "70a2eeae": fifth, "4ae88aaf": fifth,
+		oldest: first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, "70a2eeae": fifth, "4ae88aaf": fifth,
 		"35fba721": fifth, "5659901d": fifth, "a5fd8815": fifth, newest: fifth,
 	}
 	for release, checks := range releases {
 		for name, check := range checks {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				launches := slices.Contains([]string{"interrupted run", "sweep", "watch history", "node statuses"}, name)
-				if testing.Short() && launches && release != newest {
-					t.Skip("starts workers")
+				if isQuick := release == newest || release == oldest && !launches; testing.Short() && !isQuick {
+					t.Skip("-short resumes the newest release, and opens the oldest")
 				}
 				if !launches {
 					t.Parallel()

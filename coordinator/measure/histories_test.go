@@ -50,7 +50,7 @@ func forEachHistory(t *testing.T, length func(simcluster.History) time.Duration,
 	switch {
 	case count > 0:
 	case testing.Short():
-		count = 5
+		count = 3
 	default:
 		count = 200
 	}

@@ -71,7 +71,7 @@ func (h hiddenCluster) withPorts(t *testing.T, logs []record.Result) *Cluster {
 func TestLikeCoversSeededClusters(t *testing.T) {
 	seeds := 200
 	if testing.Short() {
-		seeds = 10
+		seeds = 5 // one for each set of node counts
 	}
 	for _, statesPorts := range []bool{false, true} {
 		var widths, errs []float64

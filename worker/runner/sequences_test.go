@@ -131,7 +131,11 @@ func (s *sequence) fits(op collectives.Op, algorithm string) bool {
 
 // forEachSeed runs f in a subtest for each seed, on its cluster.
 func forEachSeed(t *testing.T, f func(*testing.T, *sequence)) {
-	for seed := range max(*sequences, kindsOfCluster) {
+	seeds := max(*sequences, kindsOfCluster)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprintf("seed %d on %s", seed, clusterOf(seed).name), func(t *testing.T) {
 			if clusterOf(seed).enter(t) {
 				f(t, startSequence(t, seed))

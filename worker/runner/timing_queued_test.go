@@ -64,7 +64,7 @@ func oneCase(t *testing.T, req *bench.Request, nodes []int) func() record.Result
 // More iterations add no wait for the GPU with -z 0, and otherwise one each, whatever -m is. A resumed run of an
 // earlier release waits for each collective.
 func TestWaitsOfEachMode(t *testing.T) {
-	for _, path := range skiptest.First(3, gpuPaths) {
+	for _, path := range skiptest.First(2, gpuPaths) {
 		t.Run(path.name, func(t *testing.T) {
 			if !onFakeNCCL(t, "FAKECUDA_DEVICES=3", "FAKECUDA_LAZY=1") {
 				return
@@ -252,7 +252,7 @@ func TestUnequalGroupsOnGPUs(t *testing.T) {
 	if !onFakeNCCL(t, "FAKECUDA_DEVICES=5") {
 		return
 	}
-	for _, rule := range []string{"DIV 3", "MOD 2", "DIV 4"} {
+	for _, rule := range skiptest.First(1, []string{"DIV 3", "MOD 2", "DIV 4"}) {
 		req := withScopes(ncclRequest(t, record.NativeEngine, record.NCCLEngine), record.GlobalScope)
 		req.Sizes, req.Mode, req.Aggregate, req.Checks = []int64{1200}, launch.Pipelined, 2, 1
 		var err error

@@ -73,6 +73,9 @@ func TestAccept(t *testing.T) {
 	if status != exitFound || !strings.Contains(text, "every pair") || read(out, "failing_nodes.txt") != "local0\nlocal1\n" {
 		t.Errorf("exit %d: %s%s", status, text, errs)
 	}
+	if testing.Short() { // one pass and one failure
+		return
+	}
 	// Two nodes without limits are inconclusive. Their empty intra scope is not a gap.
 	text, errs, status = clitest.Run(t, "accept", "--local", "2x1", "--bytes", "64K", "--time", "1ms", "--watch", "0s", "--format", "json", "--out", filepath.Join(dir, "open"))
 	rep = accept.Report{}

@@ -18,4 +18,7 @@ const (
 	exitFound = 3
 )
 
+// smallGPUs saves time, because each run first copies a quarter of every GPU's memory to measure its limit.
+const smallGPUs = "FAKECUDA_MEM=32"
+
 func TestMain(m *testing.M) { os.Exit(clitest.Main(m, clitest.QuickLimits)) }

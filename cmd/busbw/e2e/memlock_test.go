@@ -19,6 +19,9 @@ import (
 
 // Under a low soft limit, ranks can register memory, and the checks still fail that limit.
 func TestSoftMemlock(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a link test, an acceptance and a check")
+	}
 	t.Parallel()
 	verbstest.Need(t)
 	var limit unix.Rlimit

@@ -160,7 +160,7 @@ func TestNCCLHangIsCut(t *testing.T) {
 // Wrong data on one rank is detected and sets the exit code.
 func TestNCCLWrongOnOneRank(t *testing.T) {
 	t.Parallel()
-	if !onNCCL(t, "FAKENCCL_WRONG=all_reduce:3") {
+	if !onNCCL(t, smallGPUs, "FAKENCCL_WRONG=all_reduce:3") {
 		return
 	}
 	cmd, out, errs := clitest.Command(t, "run", "--local", "2x2", "--engine", "nccl", "--op", "all_reduce,broadcast", "--scope", "global", "--sizes", "4K", "-n", "3", "-w", "1")
@@ -273,7 +273,7 @@ func TestNCCLNeedsAGPUForEachRank(t *testing.T) {
 // With NCCL_DEBUG=VERSION, NCCL writes to standard output despite NCCL_DEBUG_FILE. The run continues.
 func TestNCCLOnStandardOutput(t *testing.T) {
 	t.Parallel()
-	if !onNCCL(t) {
+	if !onNCCL(t, smallGPUs) {
 		return
 	}
 	cmd, out, errs := clitest.Command(t, "run", "--local", "1x2", "--engine", "nccl", "--op", "all_reduce", "--scope", "intra", "--sizes", "4K", "-n", "3", "-w", "1")
@@ -286,7 +286,7 @@ func TestNCCLOnStandardOutput(t *testing.T) {
 // RCCL is loaded if NCCL is absent, and the result names it.
 func TestRCCL(t *testing.T) {
 	t.Parallel()
-	if !gputest.OnFake(t, gpuDir, "FAKECUDA_DEVICES=4", gputest.Libraries+nccltest.As(t, ncclDir, "librccl.so.1")) {
+	if !gputest.OnFake(t, gpuDir, "FAKECUDA_DEVICES=4", smallGPUs, gputest.Libraries+nccltest.As(t, ncclDir, "librccl.so.1")) {
 		return
 	}
 	hosttest.NeedNoLibrary(t, "nccl")
@@ -372,7 +372,7 @@ func TestNCCLResumes(t *testing.T) {
 func TestNCCLFromPython(t *testing.T) {
 	t.Parallel()
 	hosttest.NeedNoLibrary(t, "nccl", "rccl")
-	driver, system := gputest.Install(t, gpuDir, "FAKECUDA_DEVICES=2"), nccltest.Library(t, ncclDir)
+	driver, system := gputest.Install(t, gpuDir, "FAKECUDA_DEVICES=2", smallGPUs), nccltest.Library(t, ncclDir)
 	venv, broken := t.TempDir(), t.TempDir()
 	wheel := venv + "/lib/python3.12/site-packages/nvidia/nccl/lib"
 	if err := os.CopyFS(wheel, os.DirFS(system)); err != nil {

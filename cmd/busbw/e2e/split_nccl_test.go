@@ -39,7 +39,7 @@ func TestAllTypesWithoutFP8(t *testing.T) {
 		types            int
 	}{{"80", "22803", 10}, {"90", "22304", 10}, {"90", "22803", 12}}) {
 		t.Run(c.compute+"_"+c.version, func(t *testing.T) {
-			if !onNCCL(t, "FAKECUDA_CC="+c.compute, "FAKENCCL_VERSION="+c.version) {
+			if !onNCCL(t, smallGPUs, "FAKECUDA_CC="+c.compute, "FAKENCCL_VERSION="+c.version) {
 				return
 			}
 			line := "run --local 1x2 --engine native,nccl --scope intra --op all_reduce -d all --sizes 64 -n 1 -w 1"
