@@ -233,6 +233,9 @@ func runningH100s(idle ...int) *simcluster.Cluster {
 
 // The printed commands lead from a busy cluster and a bad cable to the certificate of one node.
 func TestReplacedNodeJoinsARunningCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	const first = acceptH100s + " --only gpu007"
 	d := acceptOn(t, runningH100s(7), 0, first)
 	if d.Nodes[0].Status != accept.Unverified || d.lastCommand() != first {

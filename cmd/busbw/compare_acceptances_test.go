@@ -79,6 +79,9 @@ func TestStoredAcceptanceShowsItsScreen(t *testing.T) {
 }
 
 func TestCompareAfterAnUpgrade(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	t.Chdir(t.TempDir())
 	t.Setenv("COLUMNS", "200")
 	t.Setenv("LC_ALL", "C.UTF-8")

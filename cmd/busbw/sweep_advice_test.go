@@ -124,6 +124,9 @@ func textOfFile(t *testing.T, path string) string {
 
 // With -samples, it renews the guide's screen and the sample page.
 func TestSweepOfTheGuide(t *testing.T) {
+	if testing.Short() {
+		t.Skip("two sweeps of 16 nodes")
+	}
 	path := filepath.Join(top, "docs", "guide", "tune.md")
 	guide := textOfFile(t, path)
 	args := regexp.MustCompile(`(?m)^busbw sweep (.*)`).FindStringSubmatch(guide)[1]

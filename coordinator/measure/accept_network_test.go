@@ -244,7 +244,7 @@ func hangInNetworkTest(c simcluster.Command) error {
 
 func TestSocketsBesideWorkingPorts(t *testing.T) {
 	const all = "fail failed [] unverified [0 1 2 3] causes "
-	for _, c := range []struct {
+	for _, c := range skiptest.First(4, []struct {
 		name, layer string
 		trays       []int
 		network     func(int) string
@@ -258,7 +258,7 @@ func TestSocketsBesideWorkingPorts(t *testing.T) {
 		{"two racks", naming.InfiniBand, []int{2, 2}, onSockets(0, 1, 2, 3), nil, all + "[limit nccl-network]"},
 		{"EFA", efaLayer, []int{4}, onSockets(0, 1, 2, 3), nil, all + "[nccl-network]"},
 		{"one tray on EFA", efaLayer, []int{4}, onSockets(2), nil, "fail failed [] unverified [2] causes [nccl-network]"},
-	} {
+	}) {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := racksOf(t, c.layer, c.trays...)
 			sim.GPUs.Network, sim.Fail = c.network, c.fail
@@ -327,7 +327,7 @@ func TestErrorOverTheNetworkBlamesNoTray(t *testing.T) {
 }
 
 func TestSiteSetsMNNVLEnable(t *testing.T) {
-	for _, value := range []string{"0", "1"} {
+	for _, value := range skiptest.First(1, []string{"0", "1"}) {
 		for _, onNodes := range []bool{false, true} {
 			t.Run(fmt.Sprint(value, onNodes), func(t *testing.T) {
 				if !onNodes {
@@ -462,7 +462,7 @@ func TestNetworkWithoutRDMAIsNotAdvisedAgain(t *testing.T) {
 func TestSocketsOnRequest(t *testing.T) {
 	const netSocket, ibDisable = "NCCL_NET=Socket", "NCCL_IB_DISABLE=1"
 	const fails = "fail failed [] unverified [0 1 2] causes [nccl-network]"
-	for _, c := range []struct {
+	for _, c := range skiptest.First(3, []struct {
 		name, setting, layer string
 		queuePairs, isRack   bool
 		want, unexamined     string
@@ -473,7 +473,7 @@ func TestSocketsOnRequest(t *testing.T) {
 		{"unused InfiniBand", ibDisable, naming.InfiniBand, false, false, fails, ""},
 		{"a rack whose ports work", netSocket, naming.Ethernet, true, true, fails, ""},
 		{"a rack with Ethernet", ibDisable, naming.Ethernet, false, true, passes, "the RDMA ports between nodes: " + ibDisable},
-	} {
+	}) {
 		t.Run(c.name, func(t *testing.T) {
 			name, value, _ := strings.Cut(c.setting, "=")
 			t.Setenv(name, value)

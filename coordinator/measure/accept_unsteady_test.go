@@ -19,6 +19,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -291,7 +292,7 @@ func portCell(got *AcceptResult, node int) *record.NodeCell {
 func TestPartThatIsSlowInAllLongRounds(t *testing.T) {
 	port := func(from, to, rail int) bool { return rail == 4 && (from == 1 || to == 1) }
 	node := func(from, to, _ int) bool { return from == 1 || to == 1 }
-	for _, c := range []struct {
+	for _, c := range skiptest.First(3, []struct {
 		part          string
 		has           func(from, to, rail int) bool
 		nodes, failed int
@@ -306,7 +307,7 @@ func TestPartThatIsSlowInAllLongRounds(t *testing.T) {
 		{part: "rail", has: func(_, _, rail int) bool { return rail == 4 }, nodes: 4},
 		{part: "every pair", has: everyPair, nodes: 2},
 		{part: "every pair of four nodes", has: everyPair, nodes: 4},
-	} {
+	}) {
 		simulate(t, c.part, func(t *testing.T) {
 			f := newChangingFabric(t, c.nodes, 1)
 			if c.oneNIC {
@@ -359,6 +360,9 @@ func TestUplinkThatIsFullOnlyInTheLongRounds(t *testing.T) {
 
 // Without queue pairs, NCCL measures the pairs. Over NVLink, it would clear ports that it has not used.
 func TestLongRoundsOfARackUseTheNetwork(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	simulate(t, "after a slow collective", func(t *testing.T) {
 		sim, o := racksOf(t, efaLayer, 4)
 		healthy, until := sim.GPUs.Busbw, time.Time{}

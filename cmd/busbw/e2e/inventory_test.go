@@ -10,6 +10,9 @@ import (
 )
 
 func TestRunStoresInventoryOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	t.Parallel()
 	if !onGPUs(t) {
 		return

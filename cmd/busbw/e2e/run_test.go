@@ -97,6 +97,9 @@ func TestResumeRefusesAnotherRun(t *testing.T) {
 
 // An interrupted run resumes only with the flags that it started with.
 func TestResumeWantsTheSameFlags(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestResumeRefusesAnotherRun has a refusal")
+	}
 	t.Parallel()
 	args := []string{"run", "--local", "1x2", "--op", "broadcast", "--scope", "intra", "-n", "10"}
 	cmd, out, errs := clitest.Command(t, append(args, "--sizes", "8,16", "--output", "r.jsonl")...)
@@ -132,6 +135,9 @@ func TestResumeWantsTheSameFlags(t *testing.T) {
 
 // Only files of busbw run can be resumed.
 func TestResumeRefusesOtherCommands(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestResumeRefusesAnotherRun has a refusal")
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "p.jsonl")

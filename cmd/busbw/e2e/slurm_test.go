@@ -51,6 +51,9 @@ func TestUnderSlurm(t *testing.T) {
 
 // A step of one task measures its node, under the node's name and without a secret.
 func TestSlurmOneNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestUnderSlurm starts under Slurm too")
+	}
 	t.Parallel()
 	cmd, out, errs := clitest.Command(t, "run", "--sizes", "1K", "-n", "5", "--op", "all_reduce")
 	cmd.Env = append(cmd.Env, "SLURM_JOB_ID=1", "SLURM_STEP_ID=0", "SLURM_PROCID=0",

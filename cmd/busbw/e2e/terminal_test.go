@@ -13,7 +13,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/skiptest"
 	"busbw/reports/terminal"
 )
 
@@ -56,11 +55,14 @@ func nvlinkMatrix(gpus int) string {
 
 // A terminal breaks a line that is too long at its edge, inside a word. Only a command may be too long, so that it can be copied.
 func TestLinesFitTheTerminal(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs every command")
+	}
 	const columns = 80
 	dir := t.TempDir()
 	matrix := filepath.Join(dir, "topo.txt")
 	clitest.WriteFile(t, matrix, nvlinkMatrix(16))
-	for _, command := range skiptest.First(6, []string{
+	for _, command := range []string{
 		"run --sizes 8,64K -n 5 --output run.jsonl",
 		"run --algo no_such_algorithm",
 		"report run.jsonl",
@@ -78,7 +80,7 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		"version",
 		"profile list",
 		"plan --profile hgx-h100-ndr --nodes 2,16",
-	}) {
+	} {
 		lines := onTerminal(t, dir, columns, strings.Fields(command)...)
 		if len(lines) < 2 {
 			t.Errorf("busbw %s printed nothing", command)

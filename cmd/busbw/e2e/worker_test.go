@@ -19,6 +19,9 @@ import (
 
 // A worker logs members and jobs, and never the secret.
 func TestWorkerLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	t.Parallel()
 	join, logs := clitest.StartWorkers(t, 2)
 	clitest.WaitForLog(t, logs[0], `msg="member joined" member="w1 (`)
