@@ -32,3 +32,6 @@ func CheckedNames() []string {
 
 // Name returns the name of the variable.
 func (c Checked) Name() string { return CheckedNames()[c] }
+
+// DisablesRDMA reports whether this value of NCCL_IB_DISABLE keeps NCCL from its own RDMA transport.
+func DisablesRDMA(value string) bool { return value != "" && value != "0" }

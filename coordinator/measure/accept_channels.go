@@ -70,7 +70,7 @@ func (a *acceptRun) noteSocketsSetting(r *record.Result) {
 		}
 		return r.Config[name]
 	}
-	if disable := value(ncclenv.IBDisableName); disable != "" && disable != "0" {
+	if disable := value(ncclenv.IBDisableName); ncclenv.DisablesRDMA(disable) {
 		a.socketsSetting = ncclenv.IBDisableName + "=" + disable
 	} else if strings.EqualFold(value(networkVariable), socketNetwork) {
 		a.socketsSetting = networkVariable + "=" + socketNetwork

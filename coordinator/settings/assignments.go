@@ -39,6 +39,7 @@ func assignment(name, value string) string { return name + "=" + textfmt.ShellQu
 // isShellName reports whether a shell can assign a variable. An environment may hold any name.
 func isShellName(name string) bool {
 	return !strings.ContainsFunc(name, func(c rune) bool {
-		return c != '_' && (c < 'A' || c > 'Z') && (c < 'a' || c > 'z') && (c < '0' || c > '9')
+		isLetter, isDigit := c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z', c >= '0' && c <= '9'
+		return !isLetter && !isDigit && c != '_'
 	})
 }

@@ -227,7 +227,8 @@ func FormatHosts(hosts []Host) string {
 func (h Host) isIPv6() bool { return strings.Contains(h.Name, ":") }
 
 func (h Host) canShareEntry(other Host) bool {
-	return h.User == other.User && h.Slots == other.Slots && h.Port == other.Port && !h.isIPv6() && !other.isIPv6()
+	areAlike := h.User == other.User && h.Slots == other.Slots && h.Port == other.Port
+	return areAlike && !h.isIPv6() && !other.isIPv6()
 }
 
 // entry returns the host as a list has it.

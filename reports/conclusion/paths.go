@@ -49,10 +49,7 @@ func pathText(m *record.Measurement) string {
 }
 
 // AsksForTCP reports whether the settings of a result turn RDMA off.
-func AsksForTCP(r *record.Result) bool {
-	value := r.Config[ncclenv.IBDisableName]
-	return value != "" && value != "0"
-}
+func AsksForTCP(r *record.Result) bool { return ncclenv.DisablesRDMA(r.Config[ncclenv.IBDisableName]) }
 
 // TCPFallback returns why a result went over TCP, if a node has RDMA devices and nobody has turned them off.
 func TCPFallback(r *record.Result) (why string, fellBack bool) {

@@ -91,7 +91,8 @@ func (m *Measurement) IsMedian() bool {
 // original sizes, UnroundedBytes returns the one divisible by the highest power of two.
 func UnroundedBytes(r *Result) int64 {
 	op, err := collectives.ParseOp(r.Op)
-	if err != nil || !op.Blocked() || r.Stated == nil || r.Asked > 0 || r.Bytes <= 0 || r.Ranks < 2 {
+	hasBlocks := err == nil && op.Blocked() && r.Ranks > 1 && r.Bytes > 0
+	if !hasBlocks || r.Stated == nil || r.Asked > 0 {
 		return r.RequestedBytes()
 	}
 	ranks, alignment := int64(r.Ranks), int64(16)

@@ -96,7 +96,8 @@ func HasFault(r *record.Result) bool { return r.Error != "" || r.HasWrongData() 
 // Takes reports whether r belongs in a table: it is a known collective that moves data, and not a test of pairs, blocks or devices.
 func Takes(r *record.Result) bool {
 	_, err := collectives.ParseOp(r.Op)
-	isCollective := err == nil && (r.HasStandardScope() || r.Scope == "") && len(r.Blocks) == 0 && r.Incident == nil
+	isOfAllNodes := (r.HasStandardScope() || r.Scope == "") && len(r.Blocks) == 0
+	isCollective := err == nil && isOfAllNodes && r.Incident == nil
 	hasOutcome := isTimed(r) || HasFault(r) || r.IsPrediction()
 	return isCollective && hasOutcome && r.Ranks > 1 && r.Bytes > 0
 }

@@ -106,7 +106,8 @@ func Settings(r *record.Result) map[string]string {
 	settings := maps.Clone(record.Redact(r.Config))
 	maps.DeleteFunc(settings, func(name, value string) bool {
 		isForLogging := strings.HasPrefix(name, "NCCL_DEBUG") || strings.HasSuffix(name, "_DUMP_FILE")
-		return value == "" || isForLogging || name == "NCCL_COMM_ID" || name == "NCCL_HOSTID" || name == record.ImportedGPU
+		isForRendezvous := name == "NCCL_COMM_ID" || name == "NCCL_HOSTID"
+		return value == "" || isForLogging || isForRendezvous || name == record.ImportedGPU
 	})
 	return settings
 }

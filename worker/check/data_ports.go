@@ -57,7 +57,7 @@ func checkOtherPorts(s *snapshot) []record.Finding {
 		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.CheckedHCA), "not set"))
 		out = append(out, f)
 	}
-	if len(s.sorted.Rivals) > 0 && cmp.Or(s.ncclValue(ncclenv.CheckedIBDisable), "0") == "0" {
+	if len(s.sorted.Rivals) > 0 && !ncclenv.DisablesRDMA(s.ncclValue(ncclenv.CheckedIBDisable)) {
 		out = append(out, s.rivalFinding())
 	}
 	return out

@@ -33,7 +33,7 @@ func (r *runner) describeBootstrap(addr netip.Addr, hasPorts bool) launch.Bootst
 // bootstrapOf is describeBootstrap for any machine. value returns a variable as NCCL sees it.
 func bootstrapOf(ifs []cluster.Interface, worker cluster.DataAddr, hasPorts bool, value func(string) string) launch.Bootstrap {
 	names, family := value(ncclenv.SocketIfnameName), value(ncclenv.SocketFamilyName)
-	asksForSockets := cmp.Or(value(ncclenv.IBDisableName), "0") != "0" || strings.EqualFold(value("NCCL_NET"), string(ncclpath.Socket))
+	asksForSockets := ncclenv.DisablesRDMA(value(ncclenv.IBDisableName)) || strings.EqualFold(value("NCCL_NET"), string(ncclpath.Socket))
 	b := launch.Bootstrap{Chosen: cluster.NCCLInterfaces(ifs, names, family), IsSet: names != "", OnRDMA: hasPorts && !asksForSockets}
 	if worker.Iface == "" { // behind NAT
 		return b
