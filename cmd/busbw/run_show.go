@@ -43,7 +43,6 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	limits := verdict.ByProfile(f.loadedProfile, got.Results)
 	c, changes := verdict.OfRun(got, limits, end)
 	c.SweepWith(f.cluster.withLauncher(f.onSameRanks("sweep")))
-	verdict.AddYardsticks(&c, got.Results, limits)
 	verdict.AdvisePlan(&c, got.Results, []string{got.Stored.Path})
 	hasNoOtherStep := c.Next == "" || f.machineGPUs > 1 // the next step of a trial is always the whole machine
 	if note, command := f.wholeNode(got.Results); command != "" && !lacksGPUs {

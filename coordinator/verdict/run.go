@@ -20,6 +20,7 @@ const NextByProfile = "let the profile choose the test"
 func OfRun(got measure.Outcome, limits Limits, end error) (c conclusion.Conclusion, changes Changes) {
 	limits.obstacle = got.Obstacle.Why
 	c = OfResults(got.Results, imports.Ends{}, limits)
+	AddYardsticks(&c, got.Results, limits)
 	if limits.Name != "" && !limits.JudgedAny() && c.OK() && !c.Slow {
 		switch {
 		case got.Obstacle.Remedy != "":
