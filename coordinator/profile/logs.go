@@ -105,6 +105,11 @@ func (p *Profile) mayBeAllGPUs(gpus int, n record.Network) bool {
 	return p.AsFound && p.AssumedNetwork() == "" && totalGbps(n) <= float64(gpus)*hardware.FastestPortGbps()
 }
 
+// WithAssumedNetwork returns the profile as if --network had stated the network of AssumedNetwork.
+func (p *Profile) WithAssumedNetwork() *Profile {
+	return cmp.Or(p.stated, p).WithNetwork(p.networkFor(p.found.Network))
+}
+
 // StatedNetwork returns the ports of --network that belong to so many of a node's GPUs. Without that flag, it has none.
 func (p *Profile) StatedNetwork(gpus int) record.Network {
 	if !p.isOrdered() {

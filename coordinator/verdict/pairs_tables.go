@@ -95,11 +95,16 @@ func summarizeTables(ranked []*PairTable) string {
 	return strings.Join(clauses, "; ")
 }
 
+// outcome returns the first line of a table. It omits that the nodes of a bad path passed, since another table may fail them.
+func (e *PairTable) outcome() string {
+	return strings.Replace(e.End.Nodes, "; all "+textfmt.Count(len(e.Table.Nodes), "node")+" passed", "", 1)
+}
+
 // describeOutcomes returns each different first line, with the tables that have it.
 func describeOutcomes(tables []*PairTable) (clauses []string) {
-	for _, same := range sliceutil.GroupBy(tables, func(e *PairTable) string { return e.End.Nodes }) {
+	for _, same := range sliceutil.GroupBy(tables, (*PairTable).outcome) {
 		names := sliceutil.Map(same, func(e *PairTable) string { return e.Name })
-		clauses = append(clauses, same[0].End.Nodes+", in "+textfmt.List(names, 2))
+		clauses = append(clauses, same[0].outcome()+", in "+textfmt.List(names, 2))
 	}
 	if more := len(clauses) - maxNamedOutcomes; more > 0 {
 		return append(clauses[:maxNamedOutcomes], fmt.Sprintf("and %d more", more))

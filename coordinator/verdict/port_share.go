@@ -86,7 +86,7 @@ func addPortShare(c *conclusion.Conclusion, results []record.Result, limits Limi
 	all := portShares(sliceutil.Pointers(results))
 	open := all
 	if limits.profile != nil {
-		open = portShares(limits.withoutLimit)
+		all, open = portShares(limits.rated), portShares(limits.withoutLimit)
 	}
 	fillsPorts := map[string]bool{} // by hosts
 	for _, s := range all {

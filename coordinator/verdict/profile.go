@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -18,9 +19,10 @@ type Limits struct {
 	Notes    []string // what the limits assume about the hardware
 
 	profile      *profile.Profile
-	obstacle     string // why a run could not measure what the limits are for; "" if unknown
-	withoutLimit []*record.Result
-	beyondMemory []string // the limits whose sizes were asked for, but do not fit the GPUs
+	obstacle     string           // why a run could not measure what the limits are for; "" if unknown
+	rated        []*record.Result // copies of the results, with the line rates of the ports that the limits assume
+	withoutLimit []*record.Result // those of rated to which no limit applies
+	beyondMemory []string         // the limits whose sizes were asked for, but do not fit the GPUs
 }
 
 // ByProfile judges each run by the limits for its own network.
@@ -53,7 +55,9 @@ func ByProfile(p *profile.Profile, results []record.Result) Limits {
 		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
 		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {
 			l.Notes = append(l.Notes, "The results do not show a node's ports, so "+assumed+" is assumed; override with --network.")
+			SetStatedLineRates(fitted.WithAssumedNetwork(), byNetwork[n])
 		}
+		l.rated = append(l.rated, sliceutil.Pointers(byNetwork[n])...)
 	}
 	return l
 }

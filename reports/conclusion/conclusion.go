@@ -37,8 +37,9 @@ type Conclusion struct {
 	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
 
-	inversion  inversion // the source of Note
-	profileMet string    // the profile whose limits Nodes says are met
+	inversion   inversion // the source of Note
+	profileMet  string    // the profile whose limits Nodes says are met
+	loggedTests string    // the speeds of all tests of several logs; Speed begins with the first of them
 }
 
 // OK reports whether the command succeeded. Its exit status, JUnit report and metrics all follow from this.
@@ -140,14 +141,30 @@ func HasParts(label string) bool {
 // SpeedLines returns the parts of the speed line: one for each operation, and one for each threshold.
 func SpeedLines(speed string) []string { return strings.Split(speed, "; ") }
 
-// Write prints an empty line and then the rows, wrapped to the width of the terminal.
-func (c *Conclusion) Write(w io.Writer) error { return WriteRows(w, c.Verdict, c.Rows()) }
+// maxLines is the length of an ordinary conclusion.
+const maxLines = 12
+
+// Write prints an empty line and then the rows, wrapped to the width of the terminal. Of imported tests, it lists as many as fit.
+func (c *Conclusion) Write(w io.Writer) error {
+	shown := *c
+	if rest, ok := strings.CutPrefix(c.Speed, firstTests(c.loggedTests, maxTests)); ok {
+		for n := maxTests - 1; n > 0 && strings.Count(formatRows(w, c.Verdict, shown.Rows()), "\n") > maxLines; n-- {
+			shown.Speed = firstTests(c.loggedTests, n) + rest
+		}
+	}
+	return WriteRows(w, c.Verdict, shown.Rows())
+}
 
 // WriteRows is like Conclusion.Write, for other rows.
 func WriteRows(w io.Writer, verdict record.Verdict, rows [][2]string) error {
+	_, err := io.WriteString(w, "\n"+formatRows(w, verdict, rows))
+	return err
+}
+
+// formatRows returns the lines of rows in the width and colors of w.
+func formatRows(w io.Writer, verdict record.Verdict, rows [][2]string) string {
 	const labelWidth = len(ValidationLabel) + 2
 	var b bytes.Buffer
-	b.WriteByte('\n')
 	term := terminal.For(w)
 	for i, row := range rows {
 		label := fmt.Sprintf("%-*s", labelWidth, row[0])
@@ -172,6 +189,5 @@ func WriteRows(w io.Writer, verdict record.Verdict, rows [][2]string) error {
 			label = indent
 		}
 	}
-	_, err := w.Write(b.Bytes())
-	return err
+	return b.String()
 }

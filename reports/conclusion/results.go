@@ -96,7 +96,8 @@ func Summarize(results []record.Result) Conclusion {
 
 // setSpeed sets the title and the lines about speed, and returns the first headline, which may be empty.
 func (c *Conclusion) setSpeed(measurements []record.Measurement) headline {
-	c.Speed, c.Limit = describeImports(measurements)
+	c.loggedTests, c.Limit = describeImports(measurements)
+	c.Speed = firstTests(c.loggedTests, maxTests)
 	c.Faster = fasterText(measurements)
 	all := headlines(measurements)
 	if len(all) == 0 {

@@ -15,11 +15,15 @@ import (
 
 // Limits of the speed line of imported logs.
 const (
-	maxRuns  = 4 // per test; of more, only the slowest and the fastest are named
-	maxTests = 8
+	maxRuns    = 4 // per test; of more, only the slowest and the fastest are named
+	maxTests   = 8
+	maxRunName = 100 // characters; the names of logs often differ only at their end
 )
 
-// describeImports returns the speed and limit lines for all runs in imported logs, because the last run alone could hide a slow one.
+// evenSpread is the ratio of the slowest to the fastest time up to which the runs of a test count as alike. It only orders the list.
+const evenSpread = 1.1
+
+// describeImports returns the speeds of all tests in imported logs and the limit line, because the last run alone could hide a slow one.
 // Both are "" unless there are several runs and all are imported.
 func describeImports(measurements []record.Measurement) (speed, limit string) {
 	if !sliceutil.All(sliceutil.Pointers(measurements), (*record.Measurement).IsImported) {
@@ -45,13 +49,30 @@ func describeImports(measurements []record.Measurement) (speed, limit string) {
 	var parts []string
 	prefix := commonPrefix(sliceutil.Map(runs, func(run []record.Measurement) string { return run[0].Run }))
 	tests := sliceutil.GroupBy(fastest, name)
-	for _, test := range tests[:min(len(tests), maxTests)] {
+	if i := slices.IndexFunc(tests, func(runs []*record.Measurement) bool { return runs[0].Op == collectives.AllReduce.String() }); i > 0 {
+		tests = slices.Concat(tests[i:i+1], tests[:i], tests[i+1:])
+	}
+	// Uneven tests come first, so that a shortened list keeps the slow run.
+	slices.SortStableFunc(tests, func(a, b []*record.Measurement) int { return cmp.Compare(spreadOf(b), spreadOf(a)) })
+	for _, test := range tests {
 		parts = append(parts, name(test[0])+": "+runSpeeds(test, prefix))
 	}
-	if len(tests) > maxTests {
-		parts = append(parts, fmt.Sprintf("and %d more", len(tests)-maxTests))
-	}
 	return strings.Join(parts, "; "), limitOfRuns(fastest, prefix)
+}
+
+func byMedianTime(a, b *record.Measurement) int { return cmp.Compare(a.Stats.Median, b.Stats.Median) }
+
+func spreadOf(runs []*record.Measurement) float64 {
+	return max(evenSpread, slices.MaxFunc(runs, byMedianTime).Stats.Median/slices.MinFunc(runs, byMedianTime).Stats.Median)
+}
+
+// firstTests shortens a speed line to n tests.
+func firstTests(speed string, n int) string {
+	tests := SpeedLines(speed)
+	if len(tests) <= n {
+		return speed
+	}
+	return strings.Join(tests[:n], "; ") + ", and " + textfmt.Count(len(tests)-n, "more test")
 }
 
 // limitOfRuns compares one run with its narrowest link: the slowest at the largest size of all_reduce, or else of the first operation.
@@ -71,15 +92,14 @@ func limitOfRuns(runs []*record.Measurement, prefix string) string {
 }
 
 func runSuffix(m *record.Measurement, prefix string) string {
-	return " (" + textfmt.SanitizeCell(strings.TrimPrefix(m.Run, prefix)) + ")"
+	return " (" + textfmt.Sanitize(strings.TrimPrefix(m.Run, prefix), maxRunName) + ")"
 }
 
 // runSpeeds lists the runs of one test by their names without prefix.
 func runSpeeds(runs []*record.Measurement, prefix string) string {
 	format := func(m *record.Measurement) string { return speedText(m) + runSuffix(m, prefix) }
 	if len(runs) > maxRuns {
-		byTime := func(a, b *record.Measurement) int { return cmp.Compare(a.Stats.Median, b.Stats.Median) }
-		return runRange(slices.MaxFunc(runs, byTime), slices.MinFunc(runs, byTime), len(runs), prefix)
+		return runRange(slices.MaxFunc(runs, byMedianTime), slices.MinFunc(runs, byMedianTime), len(runs), prefix)
 	}
 	return strings.Join(sliceutil.Map(runs, format), ", ")
 }

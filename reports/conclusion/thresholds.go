@@ -83,6 +83,9 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		if n := len(below); n > 1 {
 			text += fmt.Sprintf("; %d of %d limits are missed", n, judged)
 		}
+		if c.Note == c.inversion.String() { // tuning can wait
+			c.Note, c.inversion = "", inversion{}
+		}
 		c.markMissed(NextAccept)
 		c.Fail("misses a limit of " + name + NodesOf(below))
 	case len(warned) > 0:
@@ -144,7 +147,7 @@ func describeTests(found []record.Finding) string {
 		test := strings.ReplaceAll(textfmt.Sanitize(same[0].Subject, 120), ",", "")
 		tests = append(tests, test+NodesOf(same))
 	}
-	return textfmt.List(tests, maxTests)
+	return textfmt.Some(tests)
 }
 
 // NodesOf names the nodes of findings in parentheses after a space, or returns "".

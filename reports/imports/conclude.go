@@ -13,6 +13,7 @@ import (
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -21,6 +22,8 @@ type Ends struct {
 	wrong, hung, failed, truncated, partial int // numbers of runs
 	unread                                  int // runs of which no row could be read, or that have only a summary
 	bad                                     bool
+	texts                                   int
+	broken                                  []string        // the text of each run that failed or hung
 	empty                                   []string        // the texts without a test
 	paths                                   []ncclpath.Path // of each log
 	irregular                               string          // of the first run that has one
@@ -32,6 +35,7 @@ type Ends struct {
 // Add adds the runs of a text.
 func (e *Ends) Add(t *Text) {
 	e.Join(t.stored)
+	e.texts++
 	if !t.Own {
 		e.paths = append(e.paths, t.path)
 	}
@@ -43,6 +47,9 @@ func (e *Ends) Add(t *Text) {
 		e.unchecked = cmp.Or(e.unchecked, w.Unchecked)
 		if w.Failed {
 			e.wrong++
+		}
+		if w.State == Hang || w.State == Failed {
+			e.broken = append(e.broken, textfmt.Sanitize(t.Name, 200))
 		}
 		switch w.State {
 		case Hang:
@@ -76,6 +83,8 @@ func (e *Ends) Join(o Ends) {
 	e.truncated += o.truncated
 	e.partial += o.partial
 	e.unread += o.unread
+	e.texts += o.texts
+	e.broken = append(e.broken, o.broken...)
 	e.irregular = cmp.Or(e.irregular, o.irregular)
 	e.unchecked = cmp.Or(e.unchecked, o.unchecked)
 	e.paths = append(e.paths, o.paths...)
@@ -212,6 +221,9 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		if x.n > 0 {
 			c.Data += fmt.Sprintf("; %s %s", tests(x.n), x.what)
 		}
+	}
+	if e.texts > 1 && len(e.broken) > 0 {
+		c.Data += " (" + textfmt.List(sliceutil.Distinct(e.broken), 2) + ")"
 	}
 	for _, gap := range e.Gaps(measured) {
 		c.AddUnjudged(gap)
