@@ -40,3 +40,15 @@ func TestASizeThatTakesLongerThanTheNext(t *testing.T) {
 		}
 	}
 }
+
+func TestTuningWaitsAfterAMissedLimit(t *testing.T) {
+	for verdict, hasNote := range map[record.Verdict]bool{record.Pass: true, record.Fail: false} {
+		results := []record.Result{recordtest.Sample("global", "nccl", 4, 1<<20, 3e-3), recordtest.Sample("global", "nccl", 4, 2<<20, 1e-3)}
+		results[0].Engine, results[1].Engine = record.NCCLEngine, record.NCCLEngine
+		c := FromResults(results)
+		c.CheckProfile("site", []record.Finding{{Verdict: verdict}})
+		if c.SweepWith("busbw sweep"); (c.Note != "") != hasNote {
+			t.Errorf("%s: the note is %q", verdict, c.Note)
+		}
+	}
+}
