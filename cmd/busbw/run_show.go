@@ -46,6 +46,9 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	verdict.AdvisePlan(&c, got.Results, []string{got.Stored.Path})
 	hasNoOtherStep := c.Next == "" || f.machineGPUs > 1 // the next step of a trial is always the whole machine
 	if note, command := f.wholeNode(got.Results); command != "" && !lacksGPUs {
+		if got.Obstacle.Remedy != "" { // the flags that the note suggests would meet the same obstacle
+			note, _, _ = strings.Cut(note, "; ")
+		}
 		c.Note = strings.Trim(note+"; "+c.Note, "; ")
 		if c.OK() && got.Obstacle.Remedy == "" {
 			c.Next = command + f.profile.words()
