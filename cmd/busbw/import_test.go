@@ -108,7 +108,7 @@ func TestImportWeighsHints(t *testing.T) {
 		}
 	}
 	for line, want := range map[string]string{
-		bridge: "next        select a reachable interface", logPrefix + "NCCL WARN Call to ibv_create_cq failed\n": "next        read the limit",
+		bridge: "next        select a reachable interface", logPrefix + "NCCL WARN Call to ibv_create_cq failed\n": "next        the locked-memory limit",
 	} {
 		if out, _ := importLog(t, logHeader+line, "table", ""); !strings.Contains(out, want) {
 			t.Errorf("a hang after %s gives\n%s", line, out)

@@ -165,6 +165,8 @@ func expectedStatuses(line string) []int {
 	switch {
 	case strings.Contains(line, "--from docs/examples/"), strings.Contains(line, "docs/examples/acceptance"): // each has a fault
 		return []int{exitFound}
+	case regexp.MustCompile(`^busbw run .*--profile hgx-`).MatchString(line): // the tests see no GPUs
+		return []int{exitFound}
 	case regexp.MustCompile(`^busbw (check|accept|pairs|compare .*--fail-if)\b`).MatchString(line):
 		return []int{exitOK, exitFound}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/collectives"
+	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
@@ -65,5 +66,13 @@ func TestWhatExcusesALowShare(t *testing.T) {
 		if got := byYardsticks(t, withPorts(8), c.results...); got.Slow != c.isSlow {
 			t.Errorf("%s: slow is %t: %s", name, got.Slow, got.Note)
 		}
+	}
+}
+
+func TestARunWithALowShareHasTheSameStep(t *testing.T) {
+	results, p := []record.Result{loggedAt(10, collectives.SendRecv, modelH100, 8, "a", "b")}, withPorts(8)
+	SetStatedLineRates(p, results)
+	if c, _ := OfRun(measure.Outcome{Results: results}, ByProfile(p, results), nil); c.Next != conclusion.NextAccept {
+		t.Errorf("next is %q", c.Next)
 	}
 }
