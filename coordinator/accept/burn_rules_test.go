@@ -27,8 +27,9 @@ func randomSoakedGPU(rng *rand.Rand) *soakedGPU {
 		g.idle = append(g.idle, record.Finding{ID: id, Verdict: record.Pass, Device: device})
 	}
 	round := time.Duration(1+rng.IntN(8)) * time.Second
-	for i := range time.Duration(8 + rng.IntN(25)) {
-		g.readings = append(g.readings, BurnReading{Device: device.Name, PCI: device.PCI, GFLOPS: 49e3 + 1e3*rng.Float64(), After: i * round})
+	for i := range 8 + rng.IntN(25) {
+		after := time.Duration(i) * round
+		g.readings = append(g.readings, BurnReading{Device: device.Name, PCI: device.PCI, GFLOPS: 49e3 + 1e3*rng.Float64(), After: after})
 		g.checks = append(g.checks, slices.Clone(g.idle))
 	}
 	g.idle[rng.IntN(len(g.idle))].Verdict = []record.Verdict{record.Pass, record.Warn, record.Fail}[rng.IntN(3)]

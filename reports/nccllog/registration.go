@@ -8,8 +8,8 @@ import "busbw/reports/lazyregexp"
 const GPUMappingSpace = "the space in which GPU memory is mapped for the NIC (BAR1 in nvidia-smi -q)"
 
 // MemlockRemedy applies while the locked-memory limit is unknown.
-const MemlockRemedy = "the locked-memory limit is the usual cause: read that of a rank (/proc/PID/limits) and raise it where that starts: " +
-	"systemd unit (LimitMEMLOCK=infinity), limits.conf and a new login, container (--ulimit memlock=-1 --cap-add=IPC_LOCK); " +
+const MemlockRemedy = "the locked-memory limit is the usual cause: read that of a rank (/proc/PID/limits) and raise it where that " +
+	"starts: systemd unit (LimitMEMLOCK=infinity), limits.conf and a new login, container (--ulimit memlock=-1 --cap-add=IPC_LOCK); " +
 	"if it is unlimited, check " + GPUMappingSpace
 
 // HostRegistrationCauses names what can refuse host memory or a queue, apart from that limit.
