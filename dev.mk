@@ -86,8 +86,10 @@ test-all: ## the long forms of all tests; as root also those in network namespac
 SELECT_LONG = set -ef; list=$(if $(AFTER_TEST),$$(go run ./.ci/longtests),". $$(go list ./...)"); set -- $$list; tests=$$1; shift
 ONLY = $$tests
 SKIP := ^$$
+PACKAGE_FILTER := .
 test-long:
-	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$(ONLY)" -skip '^TestHistoriesOf|$(SKIP)' $$(printf '%s\n' "$$@" | grep -v /e2e)
+	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$(ONLY)" -skip '^TestHistoriesOf|$(SKIP)' \
+	  $$(printf '%s\n' "$$@" | grep -v /e2e | grep $(PACKAGE_FILTER))
 
 test-e2e:
 	$(SELECT_LONG); go test -vet=off -timeout 25m -run "$(ONLY)" -skip '$(SKIP)' -parallel 6 $(E2E)
@@ -101,13 +103,16 @@ LONG_REST := $(call exactly, TestLikeCoversSeededClusters TestWhatIfNeverBeatsIt
   TestHealthyRacksPass TestHealthyRacksPassOnEachAlgorithm TestAutoProfile TestMinutesToAVerdictOnGPUs TestMoreDomainsThanReportedFail \
   TestRetestOfOneNodeOnASlowSwitch TestManyNodesBehindUplinksFitTheBudget TestRetestOfATray TestOversubscription \
   TestRandomDipsFailNoPort TestTrafficBetweenNodes TestCollectivesAllocateNothing)
+# Likewise, all long forms of these packages, as arguments of grep. They repeat their quick tests with more ranks, types and seeds.
+REST_PACKAGES := -e /collectives -e /worker/gpu -e /coordinator/cluster
 # These measure on a real clock, one test at a time, and noise makes them measure longer.
 E2E_REST := $(call exactly, TestMachinesWithRDMA TestPairsStreamInGPUMemory TestPairsOfGPUNodesWithoutRDMA TestOversubscribedUplink \
   TestDefaultAcceptanceNamesAHalfSpeedNode TestRepeatNamesWhatGetsSlower TestAcceptWhenOwnKernelsFail TestAcceptWhenOwnKernelsAreWrong \
   TestSuggestedRetestRuns TestProfileOfPairsAndCheck)
 .PHONY: test-long-rest test-e2e-rest
 test-long-rest: ## the long forms that CI leaves out
-	$(MAKE) test-long AFTER_TEST=1 ONLY='$(LONG_REST)'
+	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='-v $(REST_PACKAGES)' ONLY='$(LONG_REST)'
+	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='$(REST_PACKAGES)'
 
 test-e2e-rest: ## the end-to-end tests that CI and make faults leave out (root)
 	$(MAKE) test-e2e ONLY='$(E2E_REST)'
@@ -175,7 +180,7 @@ ci-test-build:
 	go list -export -deps -tags=quicklimits ./cmd/busbw >/dev/null
 
 ci-long: ## the long forms and the tests that need root, without those of test-long-rest (root)
-	$(MAKE) test-long AFTER_TEST=1 SKIP='$(LONG_REST)'
+	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='-v $(REST_PACKAGES)' SKIP='$(LONG_REST)'
 
 ci-e2e: ## the long end-to-end tests, without the slow links of make faults and test-e2e-rest (root)
 	$(MAKE) test-e2e AFTER_TEST=1 SKIP='$(SLOW_LINKS)|$(E2E_REST)'
