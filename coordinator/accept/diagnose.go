@@ -205,7 +205,7 @@ func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *dia
 // mayLackQueuePairs reports whether the pairs may have used RDMA, with fewer queue pairs than some NICs need for their line rate.
 func (in *Input) mayLackQueuePairs() bool {
 	link := in.index().pairKind.Link
-	return (link == record.LinkVerbs || link == "") && pairs.QueuePairs(in.Results) < ampleQueuePairs
+	return (link == record.LinkVerbs || link == "") && record.PairQueuePairs(in.Results) < ampleQueuePairs
 }
 
 // diagnoseDevice returns the diagnosis of a device that did not pass its own test, or nil if it is hardly slow.

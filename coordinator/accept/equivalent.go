@@ -95,7 +95,7 @@ func (in *Input) perftestOfPair(c *pairs.Culprit) []record.NodeCommand {
 		return nil
 	}
 	on := func(node string) string {
-		command := in.writeBW(loopback{node, x.ports[node][rail], in.memory() != record.MemoryHost}, pairs.MessageBytes(in.Results))
+		command := in.writeBW(loopback{node, x.ports[node][rail], in.memory() != record.MemoryHost}, record.PairMessageBytes(in.Results))
 		if c.Direction == pairs.Both {
 			command += " -b"
 		}

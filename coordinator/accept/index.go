@@ -59,7 +59,7 @@ func (in *Input) index() *index {
 
 // newPairIndex returns an index of only the pair tests.
 func newPairIndex(results []record.Result) *index {
-	return &index{ports: pairs.PortNames(results), pairKind: pairs.KindOf(results), inHost: pairs.InHostMemory(results)}
+	return &index{ports: record.PairPortNames(results), pairKind: pairs.KindOf(results), inHost: pairs.InHostMemory(results)}
 }
 
 func isProblem(f *record.Finding) bool {

@@ -17,7 +17,7 @@ func TestPortsAreThoseOfTheLastPairTest(t *testing.T) {
 		test(record.GlobalScope, "a", "other"), test(pairs.Scope, "", "unnamed"), test(pairs.Scope, "a b", "odd", "odd", "odd"),
 		{Scope: pairs.Scope, Hosts: []string{"a"}}, test(pairs.Scope, "d", "d0"),
 	}}
-	expectValues(t, "map[a:[a0 a1 a2] b:[b0:1 b1:2] c:[c0 c1 c2] d:[d0]]", pairs.PortNames(in.Results))
+	expectValues(t, "map[a:[a0 a1 a2] b:[b0:1 b1:2] c:[c0 c1 c2] d:[d0]]", record.PairPortNames(in.Results))
 	expectValues(t, "b1:2", in.portName("b", 1), in.portName("b", 2), in.portName("z", 0))
 }
 

@@ -54,7 +54,7 @@ func JudgeBlocks(in Input) (out []Block) {
 
 // UnusedProfileNotes returns a note if the profile has no limit for the pair tests as they ran.
 func (in *Input) UnusedProfileNotes() []string {
-	bytes := pairs.MessageBytes(in.Results)
+	bytes := record.PairMessageBytes(in.Results)
 	if l := in.Profile.PairLimits(in.link(), in.memory(), bytes); in.Profile == nil || l.GBps > 0 || l.BothGBps > 0 {
 		return nil
 	}

@@ -311,7 +311,7 @@ func (in *Input) speedText() string {
 		if in.Table != nil && in.Table.Host {
 			text = fmt.Sprintf("%s between host and GPU", textfmt.Speed(lv.Typical))
 		}
-		if n := pairs.MessageBytes(in.Results); n > 0 {
+		if n := record.PairMessageBytes(in.Results); n > 0 {
 			text += " at " + profile.Size(n).String()
 		}
 		s = append(s, text)
@@ -355,7 +355,7 @@ func (in *Input) limitText() string {
 	if r == nil && in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		v = in.Pairs.Levels[0].Typical
 		i := slices.IndexFunc(in.Results, func(r record.Result) bool {
-			return r.Scope == pairs.Scope && r.Bytes == pairs.MessageBytes(in.Results) &&
+			return r.Scope == pairs.Scope && r.Bytes == record.PairMessageBytes(in.Results) &&
 				(r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
 		})
 		if i >= 0 {

@@ -155,16 +155,19 @@ func TestPairsEndEarly(t *testing.T) {
 // A device that seems slow is measured again: once if it recovers, and twice if it repeats its time.
 // All pairs become slow during the long rounds. The budget may end before they recover.
 func TestLossOfAllPairsPassesOnlyIfItEndsSoon(t *testing.T) {
-	const testsBefore = 5*3 + 20 // the usual rounds of six nodes, and some long ones
+	const from = 50 * time.Second // early in the long rounds
 	for _, c := range []struct {
-		slowTests, good int
-		budget          time.Duration
-	}{{60, 6, time.Hour}, {61, 0, time.Hour}, {1000, 0, 100 * time.Second}, {1000, 0, 3 * time.Minute}} {
-		simulate(t, fmt.Sprint(c.slowTests, " tests, ", c.budget), func(t *testing.T) {
-			sim, o := newCluster(t, 6, 1), newPairOptions(t)
+		loss, budget time.Duration
+		good         int
+	}{
+		{55 * time.Second, time.Hour, 6}, {70 * time.Second, time.Hour, 0}, {100 * time.Second, time.Hour, 0},
+		{time.Hour, 100 * time.Second, 0}, {time.Hour, 3 * time.Minute, 0},
+	} {
+		simulate(t, fmt.Sprint(c.loss, " of ", c.budget), func(t *testing.T) {
+			sim, o, began := newCluster(t, 6, 1), newPairOptions(t), time.Now()
 			o.Time, o.LongRounds, o.Budget, o.StrictBudget = 50*time.Millisecond, pairs.MinLongRounds, c.budget, true
 			sim.Bandwidth = func(_, _, _ int) float64 {
-				if n := sim.Commands[launch.KindStreamStart] - testsBefore; n > 0 && n <= c.slowTests {
+				if since := time.Since(began) - from; since > 0 && since < c.loss {
 					return simcluster.LineRate / 2
 				}
 				return simcluster.LineRate

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"time"
 
 	"busbw/rdma/naming"
 	"busbw/reports/conclusion"
@@ -31,7 +31,7 @@ const maxLatencyBytes = 4096
 func FromResults(results []record.Result) (*Table, []string, error) {
 	results = newestOfHistory(record.WithoutIncidents(results))
 	kind := KindOf(results)
-	t := &Table{Rails: 1, streamed: kind.Streamed}
+	t := &Table{Rails: 1, streamed: kind.Streamed, began: map[int]time.Time{}}
 	var notes []string
 	for test, r := range lastLaunch(results) {
 		if r.Bytes > maxLatencyBytes && r.Link != "" && KindOfResult(r) != kind {
@@ -75,7 +75,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 					t.addToTrial(port{r.Suspect.A, r.Suspect.Rail}, s)
 				}
 			case r.LongRound:
-				s.series = r.Series
+				s.series, t.began[s.Test] = r.Series, r.Time
 				t.Long = append(t.Long, s)
 			default:
 				t.Bandwidth = append(t.Bandwidth, s)
@@ -256,47 +256,6 @@ func newestOfHistory(results []record.Result) []record.Result {
 	}
 	slices.Reverse(out)
 	return out
-}
-
-// PortNames returns the ports of each node's rails in its last pair test.
-func PortNames(results []record.Result) map[string][]string {
-	ports := map[string][]string{}
-	for _, r := range slices.Backward(results) {
-		if r.Scope != Scope || r.Verbs == nil || len(r.Hosts) == 0 || len(r.Verbs.Rails)%len(r.Hosts) != 0 {
-			continue
-		}
-		per := len(r.Verbs.Rails) / len(r.Hosts)
-		for k, node := range r.Hosts {
-			if ports[node] != nil {
-				continue
-			}
-			for _, rail := range r.Verbs.Rails[k*per : (k+1)*per] {
-				name, _, _ := strings.Cut(rail, " ") // see record.Verbs
-				ports[node] = append(ports[node], name)
-			}
-		}
-	}
-	return ports
-}
-
-// QueuePairs returns the queue pairs per connection of the pair tests, or 0 if the results state none.
-func QueuePairs(results []record.Result) (n int) {
-	for i := range results {
-		if r := &results[i]; r.Scope == Scope && r.Verbs != nil {
-			n = max(n, r.Verbs.QPs)
-		}
-	}
-	return n
-}
-
-// MessageBytes returns the message size of the pair bandwidth tests.
-func MessageBytes(results []record.Result) (n int64) {
-	for _, r := range results {
-		if r.Scope == Scope {
-			n = max(n, r.Bytes)
-		}
-	}
-	return n
 }
 
 // RailName returns "rail 2".

@@ -5,15 +5,17 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"time"
 
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
 
-// A timedFabric measures rounds as package bench does. A usual test takes 0.1 s, and a long one 1 s.
+// A timedFabric measures rounds as package bench does. A usual test takes 0.1 s, and a long one 1 s by default.
 type timedFabric struct {
 	Table
 	now      float64
+	longTest float64 // s
 	tests    int
 	connects int                                 // how often the connections were replaced
 	running  []Sample                            // in the current test
@@ -21,7 +23,7 @@ type timedFabric struct {
 }
 
 func newTimedFabric(nodes, rails int, share func(Sample, float64) float64) *timedFabric {
-	f := &timedFabric{Table: Table{Rails: rails, streamed: true}, share: share}
+	f := &timedFabric{Table: Table{Rails: rails, streamed: true, began: map[int]time.Time{}}, longTest: 1, share: share}
 	for n := range nodes {
 		f.Nodes = append(f.Nodes, fmt.Sprint("n", n))
 	}
@@ -42,6 +44,7 @@ func (f *timedFabric) measure(pairs []record.Pair, rounds int, seconds float64) 
 	f.connects++
 	for i, direction := range slices.Repeat([]Direction{OneWay, OneWay, Both}, rounds) {
 		f.tests, f.now = f.tests+1, f.now+seconds
+		f.began[f.tests] = time.UnixMilli(int64(math.Round(1000 * f.now)))
 		f.running = sliceutil.Map(pairs, func(p record.Pair) Sample {
 			if isReverse := i%3 == 1; isReverse {
 				p.A, p.B = p.B, p.A
@@ -64,7 +67,7 @@ func (f *timedFabric) measureUsual(rounds ...[][2]int) {
 
 func (f *timedFabric) measureLong(steps []LongStep) {
 	for _, step := range steps {
-		for _, s := range f.measure(append(f.onEveryRail(step.Nodes), step.Trial...), step.Rounds, 1) {
+		for _, s := range f.measure(append(f.onEveryRail(step.Nodes), step.Trial...), step.Rounds, f.longTest) {
 			if s.series = step.Series; step.Trial == nil {
 				f.Long = append(f.Long, s)
 			} else {

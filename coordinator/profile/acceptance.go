@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"busbw/collectives"
-	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -90,7 +89,7 @@ func (a *Acceptance) otherLimit(l *Limit) []record.Finding {
 		}
 		why = "no pair was measured"
 		if a.HasPairs {
-			why = fmt.Sprintf("pairs were measured over %s in %s memory, with %s", a.PairLink, a.PairMemory, Size(pairs.MessageBytes(a.Results)))
+			why = fmt.Sprintf("pairs were measured over %s in %s memory, with %s", a.PairLink, a.PairMemory, Size(record.PairMessageBytes(a.Results)))
 		}
 	default:
 		if slices.ContainsFunc(a.Results, func(r record.Result) bool { return l.appliesToDevice(&r) }) {
@@ -102,7 +101,7 @@ func (a *Acceptance) otherLimit(l *Limit) []record.Finding {
 
 // hasPairsFor reports whether the pair tests ran under the limit's conditions.
 func (a *Acceptance) hasPairsFor(l *Limit) bool {
-	return a.HasPairs && l.appliesToPairs(a.PairLink, a.PairMemory, pairs.MessageBytes(a.Results))
+	return a.HasPairs && l.appliesToPairs(a.PairLink, a.PairMemory, record.PairMessageBytes(a.Results))
 }
 
 // domainFindings judges the nodes of an acceptance as parts of NVLink domains, if the profile has such domains.

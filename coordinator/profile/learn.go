@@ -149,14 +149,14 @@ func learnPairs(name string, results []record.Result, add func(Limit, []float64,
 				vs = append(vs, s.Value)
 			}
 		}
-		l := Limit{Test: PairTest, Memory: limitMemory(cmp.Or(kind.Memory, record.MemoryHost)), Bytes: Size(pairs.MessageBytes(results))}
+		l := Limit{Test: PairTest, Memory: limitMemory(cmp.Or(kind.Memory, record.MemoryHost)), Bytes: Size(record.PairMessageBytes(results))}
 		if lv.Direction == pairs.Both {
 			l.Test = BothWaysTest
 		}
 		if slices.Contains(links(), kind.Link) {
 			l.Link = kind.Link
 		}
-		if qps := pairs.QueuePairs(results); qps > 1 {
+		if qps := record.PairQueuePairs(results); qps > 1 {
 			l.QueuePairs = min(qps, maxQueuePairs)
 		}
 		if kind.Link == record.LinkNCCL {

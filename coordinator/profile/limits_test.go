@@ -4,7 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
@@ -169,7 +168,7 @@ func TestKnownLimitsOfPorts(t *testing.T) {
 	expect("[a:fail:21/40 b:pass:42/40] 0", onePortOnB)
 	l.LenientBelow = 1e6
 	expect("[a:fail:39/40 b:fail:39/40] 0", twoRails(39, 45))
-	expectValues(t, "1000000", pairs.MessageBytes([]record.Result{twoRails(1, 1), {Scope: record.PairScope, Bytes: 8}, {Bytes: 1e9}}))
+	expectValues(t, "1000000", record.PairMessageBytes([]record.Result{twoRails(1, 1), {Scope: record.PairScope, Bytes: 8}, {Bytes: 1e9}}))
 	l.LenientBelow++
 	expect("[a:warn:38.1/40 b:warn:38.1/40] 2", twoRails(38.1, 45))
 	expect("[a:fail:37.9/40 b:fail:37.9/40] 0", twoRails(37.9, 45))

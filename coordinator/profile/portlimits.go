@@ -33,7 +33,7 @@ func (p *Profile) NarrowMisses(results []record.Result) (out []record.Finding) {
 		return nil
 	}
 	for i := range p.Limits {
-		if l := &p.Limits[i]; l.LenientBelow > 0 && pairs.MessageBytes(results) < int64(l.LenientBelow) {
+		if l := &p.Limits[i]; l.LenientBelow > 0 && record.PairMessageBytes(results) < int64(l.LenientBelow) {
 			out = append(out, p.portFindings(l, results)...)
 		}
 	}
@@ -49,7 +49,7 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 	type key struct{ owner, port string }
 	best := map[key]portMeasurement{}
 	var ports []key
-	names := pairs.PortNames(results)
+	names := record.PairPortNames(results)
 	for i := range results {
 		for _, g := range l.portMeasurements(&results[i]) {
 			k := key{g.owner, g.port}

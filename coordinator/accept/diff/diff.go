@@ -94,7 +94,7 @@ func (s *Side) pairTests() string {
 	if kind == (pairs.TestKind{}) {
 		return ""
 	}
-	text := textfmt.Size(pairs.MessageBytes(tests)) + " in " + cmp.Or(kind.Memory, record.MemoryHost) + " memory"
+	text := textfmt.Size(record.PairMessageBytes(tests)) + " in " + cmp.Or(kind.Memory, record.MemoryHost) + " memory"
 	if kind.OneRankPerPort {
 		text += ", one rank per port at a time"
 	}
