@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
@@ -79,12 +80,22 @@ func (p *Profile) fromHardware(found Found) *Profile {
 
 // builtinWhere returns the first built-in profile that fits, as its file states it, or nil.
 func builtinWhere(fits func(*Profile) bool) *Profile {
-	for _, name := range Names() {
-		if p, err := decodeBuiltin(name); err == nil && fits(p) {
-			return p
-		}
+	i := slices.IndexFunc(builtins(), fits)
+	if i < 0 {
+		return nil
 	}
-	return nil
+	return mustDecodeBuiltin(Names()[i]) // the caller may change it
+}
+
+// builtins returns the built-in profiles in the order of Names. Callers must not change them.
+var builtins = sync.OnceValue(func() []*Profile { return sliceutil.Map(Names(), mustDecodeBuiltin) })
+
+func mustDecodeBuiltin(name string) *Profile {
+	p, err := decodeBuiltin(name)
+	if err != nil {
+		panic(err) // the files are embedded, and tested
+	}
+	return p
 }
 
 // hasGPUs reports whether a built-in profile is for a set of GPUs and their NVLinks. What was not reported counts as equal.
