@@ -137,7 +137,8 @@ func peersByCase(all []measurement) map[peerCase]peerMedian {
 // BoardOf returns the profile that describes the GPUs of results: p if it states their NVLink, and otherwise Auto. p may be nil.
 func (p *Profile) BoardOf(results []record.Result) *Profile {
 	found := FoundInResults(results)
-	if p != nil && p.GPUs != nil && p.GPUs.NVLinkGBps > 0 && (found.gpus.model == "" || p.GPUs.fits(found.gpus.model)) {
+	statesNVLink := p != nil && p.GPUs != nil && p.GPUs.NVLinkGBps > 0
+	if statesNVLink && (found.gpus.model == "" || p.GPUs.fits(found.gpus.model)) {
 		return p.For(found)
 	}
 	return NewAuto().For(found)

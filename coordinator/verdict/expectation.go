@@ -83,7 +83,8 @@ func AdviseUnjudged(c *conclusion.Conclusion, results []record.Result, limits Li
 		return r.IsImported() && usesNCCL(r) && r.Ranks != 1
 	})
 	hasStep := c.Next != "" && c.Next != conclusion.NextWholeLog
-	if limits.profile == nil || limits.JudgedAny() || !c.OK() || hasStep || len(logged) == 0 {
+	isUnjudged := len(logged) > 0 && limits.profile != nil && !limits.JudgedAny()
+	if !isUnjudged || !c.OK() || hasStep {
 		return
 	}
 	large := sliceutil.Filter(logged, isLarge)

@@ -53,7 +53,8 @@ func isLowShare(share float64) bool { return straggler.LineRate.Slow(share, 1) }
 func portShares(results []*record.Result) []portShare {
 	rated := sliceutil.Filter(results, func(r *record.Result) bool {
 		usesAllPorts := usesNCCL(r) || r.Auto && r.InGPU() // a native algorithm that the user named may use only one
-		return isPlainTest(r) && r.Limit != nil && r.HasStandardScope() && usesAllPorts && isLarge(r)
+		shouldFillPorts := r.HasStandardScope() && usesAllPorts && isLarge(r)
+		return r.IsOfRunOrImport() && r.Limit != nil && shouldFillPorts
 	})
 	all := sliceutil.Filter(sliceutil.Map(sliceutil.GroupBy(rated, testOf), bestShare), func(s portShare) bool { return s.result != nil })
 	slices.SortStableFunc(all, func(a, b portShare) int { return cmp.Compare(a.share, b.share) })

@@ -25,9 +25,6 @@ func AddYardsticks(c *conclusion.Conclusion, results []record.Result, limits Lim
 	}
 }
 
-// isPlainTest reports whether r is from a run or a log. Other commands judge their own results, or slow them on purpose.
-func isPlainTest(r *record.Result) bool { return r.IsImported() || r.Verb == record.RunVerb }
-
 // markSlow gives c the step that finds the cause, unless it has a better one.
 func markSlow(c *conclusion.Conclusion, next string) {
 	c.Slow = true
@@ -70,7 +67,8 @@ func usualOf(p *profile.Profile, results []record.Result) []*profile.Usual {
 	tests := sliceutil.Filter(results, func(r record.Result) bool {
 		// The ranges are for the timing of nccl-tests. At large sizes, that of a run agrees with it.
 		showsBandwidth := isLarge(&r) || r.IsImported() && r.NominalBytes() >= minBandwidthBytes
-		return isPlainTest(&r) && usesNCCL(&r) && r.NodesPerGroup() == 1 && len(r.Seconds) > 0 && showsBandwidth
+		isTimedInNode := r.NodesPerGroup() == 1 && len(r.Seconds) > 0
+		return r.IsOfRunOrImport() && usesNCCL(&r) && isTimedInNode && showsBandwidth
 	})
 	var all []profile.Usual
 	for _, own := range sliceutil.GroupBy(tests, func(r record.Result) string { return r.GPUModelName() }) {

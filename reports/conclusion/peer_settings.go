@@ -14,7 +14,7 @@ type PeerSettings struct {
 	Machine          MachineKind
 }
 
-// MachineKind says whether the checks saw the real settings.
+// MachineKind distinguishes the machines on which the checks see the real settings.
 type MachineKind int
 
 // The kinds of machines.

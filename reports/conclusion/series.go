@@ -30,7 +30,7 @@ func IsSeries(results []record.Result) bool {
 }
 
 func mayBeInSeries(r *record.Result) bool {
-	return (r.Verb == record.RunVerb || r.IsImported()) && !r.LinkTest() && r.Nodes > 0
+	return r.IsOfRunOrImport() && !r.LinkTest() && r.Nodes > 0
 }
 
 // withoutSmallerCounts leaves only the largest node count of the last run. Stragglers and algorithms compare only within a count.

@@ -11,6 +11,9 @@ import (
 // IsImported reports whether another tool measured r.
 func (r *Result) IsImported() bool { return strings.HasPrefix(r.Source, ImportedSource) }
 
+// IsOfRunOrImport reports whether r is from a run or a log. Other commands judge their own results, or slow them on purpose.
+func (r *Result) IsOfRunOrImport() bool { return r.IsImported() || r.Verb == RunVerb }
+
 // tool returns the name of the program that measured an imported result.
 func (r *Result) tool() string {
 	return cmp.Or(textfmt.SanitizeCell(strings.TrimPrefix(r.Source, ImportedSource)), "another tool")

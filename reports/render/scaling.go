@@ -33,7 +33,7 @@ func splitGrids(results []record.Result) (grids *measuredGrids, runs [][]record.
 	}
 	var shown [][]record.Result
 	for _, run := range all {
-		isPlain := sliceutil.All(run, isPlainTest)
+		isPlain := sliceutil.All(run, belongsInScaling)
 		if isPlain && slices.ContainsFunc(sliceutil.Pointers(run), scaling.Takes) {
 			shown = append(shown, run)
 		}
@@ -63,8 +63,8 @@ func splitCounts(results []record.Result) [][]record.Result {
 	})
 }
 
-// isPlainTest reports whether r is of busbw run or of another benchmark. Acceptances, sweeps and the rest have their own reports.
-func isPlainTest(r record.Result) bool {
+// belongsInScaling reports whether r is of busbw run or of another benchmark. Acceptances, sweeps and the rest have their own reports.
+func belongsInScaling(r record.Result) bool {
 	isOfRun := r.Verb == record.RunVerb || r.Verb == "" && r.Scope != record.PairScope && r.Scope != record.DeviceScope
 	return isOfRun && !r.IsPrediction() && r.Source != compare.FromTraining
 }
