@@ -76,3 +76,21 @@ func TestARunWithALowShareHasTheSameStep(t *testing.T) {
 		t.Errorf("next is %q", c.Next)
 	}
 }
+
+func TestOnlyTheAutomaticNativeAlgorithmMustFillThePorts(t *testing.T) {
+	for _, isAuto := range []bool{true, false} {
+		r := loggedAt(10, collectives.Broadcast, modelH100, 8, "a", "b")
+		r.Source, r.Verb, r.Engine, r.Auto = "busbw", record.RunVerb, record.NativeEngine, isAuto
+		if got := byYardsticks(t, withPorts(8), r); got.Slow != isAuto {
+			t.Errorf("automatic %t: slow is %t: %s", isAuto, got.Slow, got.Note)
+		}
+	}
+}
+
+func TestGPUsThatUseMorePortsThanTheirOwnHaveTheShareOfAll(t *testing.T) {
+	for gbps, want := range map[float64]string{270: "90 %", 320: "80 %"} { // six ports carry 300 GB/s, and eight 400
+		if got := byYardsticks(t, withPorts(8), loggedAt(gbps, collectives.Broadcast, modelH20, 6, "a", "b")); !strings.Contains(got.Note, want) {
+			t.Errorf("%g GB/s: %q, expected %s", gbps, got.Note, want)
+		}
+	}
+}

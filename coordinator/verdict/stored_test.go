@@ -201,3 +201,27 @@ func TestStoredLogsKeepTheirGaps(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedAcceptanceHidesNoOtherFailure(t *testing.T) {
+	measured, missed := intraRun("a", 400, 0), intraRun("b", 400, 401)
+	measured.Verb = record.AcceptVerb
+	alone := ofFile("file", nil, missed)
+	if c := ofFile(acceptanceDir(t, record.Fail), nil, measured, missed); alone.Nodes == "" || !strings.Contains(c.Nodes, reasonOf(&alone)) {
+		t.Errorf("%q lacks %q", c.Nodes, alone.Nodes)
+	}
+}
+
+func TestTheFailedNodesOfAllAcceptancesAreNamed(t *testing.T) {
+	var loaded imports.Loaded
+	for _, node := range []string{"first", "second"} {
+		report := fmt.Sprintf(`{"verdict": "fail", "findings": [], "nodes": [{"node": %q, "verdict": "fail"}]}`, node)
+		a, err := store.ParseAttachments([]byte(report), node)
+		if err != nil {
+			t.Fatal(err)
+		}
+		loaded.Attachments.Accepted = append(loaded.Attachments.Accepted, a.Accepted...)
+	}
+	if c, _, _ := OfFiles(nil, loaded, Limits{}); !strings.Contains(c.Nodes, "first") || !strings.Contains(c.Nodes, "second") {
+		t.Error(c.Nodes)
+	}
+}

@@ -1,0 +1,45 @@
+package verdict
+
+import (
+	"testing"
+
+	"busbw/coordinator/pairs"
+	"busbw/reports/record"
+)
+
+func tableThatEnds(v record.Verdict) PairTable {
+	var e PairTable
+	e.Table, e.Pairs, e.End.Verdict = &pairs.Table{}, &pairs.Report{}, v
+	return e
+}
+
+func TestTheWorstTableGivesTheVerdict(t *testing.T) {
+	worstFirst := []record.Verdict{record.Fail, record.Warn, record.Unknown, record.Pass}
+	for i, a := range worstFirst {
+		for k, b := range worstFirst {
+			if got := OfPairs([]PairTable{tableThatEnds(a), tableThatEnds(b)}).Verdict; got != worstFirst[min(i, k)] {
+				t.Errorf("%s and %s give %s", a, b, got)
+			}
+		}
+	}
+}
+
+func TestASupplementWithEnoughNodesCanLeaveThemUnknown(t *testing.T) {
+	supplement := tableThatEnds(record.Unknown)
+	supplement.isSupplement = true
+	if got := OfPairs([]PairTable{tableThatEnds(record.Pass), supplement}).Verdict; got != record.Unknown {
+		t.Errorf("the verdict is %s", got)
+	}
+}
+
+func TestASupplementInheritsWhatThePortsShowed(t *testing.T) {
+	for link, isOfPorts := range map[string]bool{record.LinkVerbs: true, record.LinkTCP: false} {
+		main := tableThatEnds(record.Pass)
+		main.Results = pairTest("run", func(r *record.Result) { r.Link = link })
+		main.Pairs.Levels, main.Pairs.Sharing = make([]pairs.Level, 1), &pairs.Sharing{}
+		var l pairs.Limits
+		if main.inform(&l); l.UnlikeRails || l.PortsTested != isOfPorts || (l.Shared != nil) != isOfPorts {
+			t.Errorf("over %s: %+v", link, l)
+		}
+	}
+}
