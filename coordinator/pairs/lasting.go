@@ -3,7 +3,6 @@ package pairs
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -18,8 +17,6 @@ const (
 	lastingRounds = 24
 	// unevenShare is what a transfer keeps of its first bandwidth on a healthy shared link, over TCP or NCCL.
 	unevenShare = 0.6
-	// maxBurst is how long other load may slow pairs that pass.
-	maxBurst = time.Minute
 )
 
 // SharedSlowdownRemedy is what to do if many pairs become slow.
@@ -42,6 +39,8 @@ type lossCheck struct {
 	perCycle  int        // tests of a transfer in LongPartners rounds
 	rounds    int
 	isLatest  bool
+	// hasFixedRoutes means that no usual test was slow, or that groups of nodes explain those that were.
+	hasFixedRoutes bool
 }
 
 // lossChecks returns the runs between series and trials.
@@ -118,67 +117,21 @@ func (c lossCheck) lossLimit(x repeat, kept float64, routesMatter bool) float64 
 }
 
 // flagLasting keeps the ends of lasting losses from passing, and asks for more rounds while a loss may last.
-func (t *Table) flagLasting(r *Report, alwaysSlow, failed portSet) {
-	isNew := func(lost []repeat) bool { return !r.explainsLoss(t.culpritOfLoss(lost)) }
-	shorter := t.lossesOfRails(r.Sharing != nil, failed)
-	for _, c := range t.lossChecks(r.Levels, alwaysSlow, failed) {
+func (q *inquiry) flagLasting(r *Report, alwaysSlow portSet) {
+	spells, hadSlowTest := q.longSpells(r.Sharing), slices.ContainsFunc(sliceutil.Filter(q.Bandwidth, q.isSlow), q.isOpen)
+	isNew := func(lost []repeat) bool { return !r.explainsLoss(q.culpritOfLoss(lost)) }
+	for _, c := range q.lossChecks(r.Levels, alwaysSlow, q.failed) {
+		c.hasFixedRoutes = !hadSlowTest || r.Sharing.ReliableGroups(q.Nodes) != nil
 		throughout, lately := c.losses(lastingRounds, c.rounds, 1), c.losses(LongPartners, c.rounds, chanceFactor)
 		if c.rounds > lastingRounds { // the loss may have begun during the first rounds
 			c.flag(r, sliceutil.Filter(throughout, isNew))
 		}
 		r.HasOpenLoss = c.isLatest && c.rounds < 2*lastingRounds && slices.ContainsFunc(slices.Concat(throughout, lately), isNew)
-		// A loss that began before the check is timed if it still lasts in its sixth round.
-		shorter = append(shorter, sliceutil.Filter(c.losses(LongPartners, 2*LongPartners, chanceFactor), c.mayOutlastBurst)...)
+		spells = append(spells, sliceutil.Filter(c.losses(LongPartners, 2*LongPartners, chanceFactor), c.mayOutlastBurst)...)
 	}
-	if lost := slices.Concat(sliceutil.Filter(shorter, isNew)...); len(lost) > 0 {
-		r.addLaterCulprit(t.culpritOfLoss(lost))
+	if lost := slices.Concat(sliceutil.Filter(spells, isNew)...); len(lost) > 0 {
+		r.addLaterCulprit(q.culpritOfLoss(lost))
 	}
-}
-
-// outlastsBurst reports whether some long tests span more than maxBurst.
-func (t *Table) outlastsBurst(samples []Sample) bool {
-	return len(samples) > 0 && t.began[samples[len(samples)-1].Test].Sub(t.began[samples[0].Test]) > maxBurst
-}
-
-// lossesOfRails returns the long spells in which even the fastest pair of a rail was slow. No route explains that, so series count too.
-func (t *Table) lossesOfRails(hasSharedLinks bool, failed portSet) (spells [][]repeat) {
-	fastest := func(test []Sample) float64 { return slices.Max(valuesOf(test)) }
-	isProbe := func(s Sample) bool { return s.Alone && len(t.Nodes)/2 > 1 } // a round has more pairs
-	for rail := range t.Rails {
-		counts := func(s Sample) bool { return s.Rail == rail && !failed.hasEndOf(s) && !isProbe(s) }
-		want := map[Direction]float64{}
-		for _, alike := range sliceutil.GroupBy(sliceutil.Filter(t.Bandwidth, counts), func(s Sample) Direction { return s.Direction }) {
-			rates := sliceutil.Map(testsOf(alike), fastest)
-			usual := median(rates)
-			if hasSharedLinks { // all pairs of a series may compete
-				usual = slices.Min(rates)
-			}
-			want[alike[0].Direction] = straggler.SinglePair.Limit(usual)
-		}
-		isSlow := func(test []Sample) bool { return fastest(test) < want[test[0].Direction] }
-		long := testsOf(sliceutil.Filter(t.Long, counts))
-		for _, tests := range sliceutil.Runs(long, func(a, b []Sample) bool { return isSlow(a) && isSlow(b) }) {
-			if slow := slices.Concat(tests...); t.outlastsBurst(slow) {
-				spells = append(spells, sliceutil.Map(slow, func(s Sample) repeat { return repeat{Sample: s, want: want[s.Direction]} }))
-			}
-		}
-	}
-	return spells
-}
-
-// mayOutlastBurst reports whether more pairs have lost bandwidth than collide, for longer than a burst. Series may avoid a slow uplink,
-// so for that it is enough that burstTests in a row have not shown its pairs fast.
-func (c lossCheck) mayOutlastBurst(lost []repeat) bool {
-	rail, want := lost[0].Rail, slices.Max(sliceutil.Map(lost, func(x repeat) float64 { return x.want }))
-	pairs := sliceutil.Distinct(sliceutil.Map(lost, func(x repeat) indexPair { return nodesOf(x.Sample) }))
-	isOfAll := tally{slow: len(lost), all: len(c.transfers) / c.Rails}.nearlyAllSlow()
-	isAffected := func(s Sample) bool { return s.Rail == rail && slices.Contains(pairs, nodesOf(s)) }
-	isFast := func(s Sample) bool { return isAffected(s) && s.Value >= want }
-	sinceFast := sliceutil.Runs(testsOf(c.Long), func(_, next []Sample) bool { return !slices.ContainsFunc(next, isFast) })
-	isLong := func(tests [][]Sample) bool {
-		return !isOfAll && len(tests[1:]) > burstTests || c.outlastsBurst(sliceutil.Filter(slices.Concat(tests[1:]...), isAffected))
-	}
-	return (isOfAll || len(pairs) >= LongPartners) && slices.ContainsFunc(sinceFast, isLong)
 }
 
 // explainsLoss reports whether the report already keeps the nodes of a loss from passing. Suspects do not explain a shared one.

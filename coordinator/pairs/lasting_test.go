@@ -69,53 +69,6 @@ func TestMinuteOfLoadInTheLongRoundsOnlyWarns(t *testing.T) {
 	}
 }
 
-func TestLossThatEndsPassesOnlyIfItWasShort(t *testing.T) {
-	for name, has := range map[string]func(Sample) bool{"rail": onFirstRail, "every pair": anyPair} {
-		for seed := range seedsOf(60) {
-			rng := rand.New(rand.NewPCG(seed, 7))
-			nodes, rails, from := 6+int(seed%9), 1+rng.IntN(3), 4+35*rng.Float64()
-			for seconds, wantGood := range map[float64]int{10 + 45*rng.Float64(): nodes, 62 + 40*rng.Float64(): 0} {
-				r, _ := judgeOverTime(t, nodes, rails, slowWhen(0.5, has, between(from, from+seconds)))
-				if len(r.Good) != wantGood || failedAlone(r) != nil {
-					t.Errorf("%s of %d × %d, %.0f s from %.0f s: %v pass, and %v fail", name, nodes, rails, seconds, from, r.Good, failedAlone(r))
-				}
-			}
-		}
-	}
-}
-
-// Setting up a test can take longer than the test, so a whole loss may lie within the series.
-func TestLossIsTimedByTheClock(t *testing.T) {
-	for name, has := range map[string]func(Sample) bool{"rail": onFirstRail, "every pair": anyPair} {
-		for seed := range seedsOf(100) {
-			rng := rand.New(rand.NewPCG(seed, 8))
-			nodes, rails, longTest := 6+int(seed%9), 1+rng.IntN(3), 1+3*rng.Float64()
-			from, share := 4+35*longTest*rng.Float64(), 0.1+0.7*rng.Float64()
-			for seconds, wantGood := range map[float64]int{30 + 29*rng.Float64(): nodes, 61 + 2*longTest + 40*rng.Float64(): 0} {
-				f := newTimedFabric(nodes, rails, slowWhen(share, has, between(from, from+seconds)))
-				f.longTest = longTest
-				if r, _ := f.judge(t, 0, limitOf40()); len(r.Good) != wantGood || failedAlone(r) != nil {
-					t.Errorf("%s, seed %d, %.0f s from %.0f s: %v pass, and %v fail", name, seed, seconds, from, r.Good, failedAlone(r))
-				}
-			}
-		}
-	}
-}
-
-func TestLossOfAnUplinkIsTimedByTheClock(t *testing.T) {
-	const longTest, lastSeriesEnds = 3, 110 // s
-	for nodes := 8; nodes <= 16; nodes += 2 {
-		crosses := func(s Sample) bool { return (s.A < nodes/2) != (s.B < nodes/2) }
-		for seconds, wantAll := range map[float64]bool{45: true, 80: false} {
-			f := newTimedFabric(nodes, 1, slowWhen(0.5, crosses, between(lastSeriesEnds, lastSeriesEnds+seconds)))
-			f.longTest = longTest
-			if r, _ := f.judge(t, 0, limitOf40()); (len(r.Good) == nodes) != wantAll || failedAlone(r) != nil {
-				t.Errorf("%d nodes, %g s: %v pass, and %v fail", nodes, seconds, r.Good, failedAlone(r))
-			}
-		}
-	}
-}
-
 func TestUplinkThatBecomesSlowFailsNoNode(t *testing.T) {
 	for seed := range seedsOf(120) {
 		rng := rand.New(rand.NewPCG(seed, 4))

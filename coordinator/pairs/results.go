@@ -34,6 +34,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 	t := &Table{Rails: 1, streamed: kind.Streamed, began: map[int]time.Time{}}
 	var notes []string
 	for test, r := range lastLaunch(results) {
+		t.began[test+1] = r.Time
 		if r.Bytes > maxLatencyBytes && r.Link != "" && KindOfResult(r) != kind {
 			continue // measured again in host memory
 		}
@@ -75,7 +76,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 					t.addToTrial(port{r.Suspect.A, r.Suspect.Rail}, s)
 				}
 			case r.LongRound:
-				s.series, t.began[s.Test] = r.Series, r.Time
+				s.series = r.Series
 				t.Long = append(t.Long, s)
 			default:
 				t.Bandwidth = append(t.Bandwidth, s)

@@ -73,7 +73,7 @@ type Table struct {
 	Saved       bool        // read from a file, so nothing can be measured again
 	CorruptLine int         // line at which a GPU test reported wrong data; 0 if none did
 
-	began       map[int]time.Time   // of the long tests, by number
+	began       map[int]time.Time   // by Sample.Test
 	trials      []trial             // in the order of time
 	ports       []string            // descriptions of the RDMA ports, by node and then rail; nil if unknown
 	portCounts  record.PairPorts    // zero if unknown

@@ -60,6 +60,9 @@ type inquiry struct {
 	needs    needs
 }
 
+// isOpen reports whether no flagged port would explain that s is slow.
+func (q *inquiry) isOpen(s Sample) bool { return !q.known.hasEndOf(s) }
+
 // withUnsteady returns r with the parts that are slow only at times, and with what it takes to decide about them.
 func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 	q := &inquiry{screen: t.newScreen(r.Sharing != nil), tried: portSet{}}
@@ -93,7 +96,7 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 	}
 	r.needs = q.needs
 	if len(t.Long) > 0 {
-		t.flagLasting(r, alwaysSlow, q.failed)
+		q.flagLasting(r, alwaysSlow)
 	}
 	q.stateSlowTests(r)
 	return r
@@ -238,16 +241,15 @@ func (c *Culprit) weaken(why string) {
 
 // stateSlowTests counts the slow tests that neither a culprit nor a shared link explains. It warns if a rail has many.
 func (q *inquiry) stateSlowTests(r *Report) {
-	isOpen := func(s Sample) bool { return !q.known.hasEndOf(s) }
 	isExplained := r.Sharing != nil || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return !c.isInOneNode() })
 	testsOnRail := func(slow []Sample) int {
-		return sliceutil.Count(q.Long, func(s Sample) bool { return s.Rail == slow[0].Rail && isOpen(s) })
+		return sliceutil.Count(q.Long, func(s Sample) bool { return s.Rail == slow[0].Rail && q.isOpen(s) })
 	}
 	slower := q.slowerThanIn([][]Sample{q.Bandwidth, q.Long}, q.Bandwidth, q.Long)
-	disturbed := sliceutil.Filter(sliceutil.GroupBy(sliceutil.Filter(slower[1], isOpen), railOf), func(slow []Sample) bool {
+	disturbed := sliceutil.Filter(sliceutil.GroupBy(sliceutil.Filter(slower[1], q.isOpen), railOf), func(slow []Sample) bool {
 		return float64(len(slow)) > maxSlowShare*float64(testsOnRail(slow))
 	})
-	switch slow, percent := sliceutil.Filter(slices.Concat(slower...), isOpen), 100*straggler.SinglePair.Margin(); {
+	switch slow, percent := sliceutil.Filter(slices.Concat(slower...), q.isOpen), 100*straggler.SinglePair.Margin(); {
 	case isExplained || len(slow) == 0:
 	case len(disturbed) > 0:
 		slow, subject := slices.Concat(disturbed...), "pairs"

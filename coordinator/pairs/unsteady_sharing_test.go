@@ -64,6 +64,7 @@ func (f *twoLeaves) repeatSlowTestsAlone() {
 func TestSharedLinksHoldNoNodeBack(t *testing.T) {
 	for seed := range seedsOf(40) {
 		f := newTwoLeaves(seed)
+		f.longTest = float64(1 + seed%5)
 		if r := f.judgeWith(t, RetestLongRounds, f.shareOfUplink); len(r.Good) != len(f.Nodes) {
 			t.Errorf("seed %d: %+v", seed, r.Findings())
 		}
