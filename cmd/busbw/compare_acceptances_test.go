@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/compare"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 )
 
@@ -175,7 +176,7 @@ func TestCompareAcceptancesOfReleases(t *testing.T) {
 	if err != nil || len(dirs) < 6 {
 		t.Fatal(dirs, err)
 	}
-	for _, a := range dirs {
+	for _, a := range skiptest.First(1, dirs) {
 		for _, b := range dirs {
 			screen, status := compareAs(compareFlags{format: "table"}, "a="+a, "b="+b)
 			judged := regexp.MustCompile(`(?m)^(all_reduce 8 KiB, 2 nodes|port, one way|port, both ways).* GB/s .* GB/s .* %`)

@@ -83,6 +83,9 @@ func TestLargeSoak(t *testing.T) {
 }
 
 func TestLargeAcceptance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	t.Parallel()
 	const checks, reportBytes = 330, 223_000 // of an H100 node
 	nodes, slow, dir := 6, 1, t.TempDir()

@@ -14,6 +14,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 // logForm is how a launcher and a release of NCCL print the lines of two hosts, gpu01 and gpu02.
@@ -70,7 +71,7 @@ func (f logForm) log(end ...string) string {
 func TestBothCommandsNameTheSameCauseInEveryForm(t *testing.T) {
 	t.Parallel()
 	const closed = "1W Connection closed by remote peer gpu02.example<1>"
-	for seed, c := range []struct {
+	for seed, c := range skiptest.First(3, []struct {
 		end, id, says string
 		passed        int // nodes
 	}{
@@ -102,7 +103,7 @@ func TestBothCommandsNameTheSameCauseInEveryForm(t *testing.T) {
 		{"2I Call to ibv_modify_qp failed with 110 Connection timed out, retrying 1/35|2I Init COMPLETE", "", "", 2},
 		{"libfabric:7:1::core:core:ofi_shm_map():171<warn> shm_open failed", "", "", 2},
 		{logRow + logSummary + "|" + closed + "|1T", "", "", 2},
-	} {
+	}) {
 		for _, form := range logForms(seed) {
 			log := form.log(strings.Split(c.end, "|")...)
 			imported, failed := importLog(t, log, "table", "")

@@ -56,6 +56,9 @@ func TestInstall(t *testing.T) {
 
 // A prefix such as ~/.local holds private files, whose modes must stay.
 func TestInstallLeavesOtherFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestInstall installs too")
+	}
 	prefix := t.TempDir()
 	before := map[string]os.FileMode{}
 	for _, name := range []string{"bin/mine", "share/fish/fish_history", "share/zsh/history", "share/man/man1/busbw_notes.1",
@@ -107,6 +110,9 @@ func TestUnitRunsNVIDIAModprobe(t *testing.T) {
 }
 
 func TestUnitQuotesThePrefix(t *testing.T) {
+	if testing.Short() {
+		t.Skip("TestInstall installs too")
+	}
 	dest, prefix := t.TempDir(), "/opt/R&D 100%"
 	if out, err := exec.Command("packaging/install.sh", clitest.Binary(), dest, prefix).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)

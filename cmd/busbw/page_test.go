@@ -20,6 +20,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 // simulatedSetup returns a Setup that measures a simulated cluster.
@@ -66,7 +67,7 @@ func slowPort(node, rail int, sends, takes float64) func(from, to, r int) float6
 // directory, all cases run and their pages and results are saved there.
 func TestPageNamesThePart(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
+	for _, c := range skiptest.First(1, []struct {
 		name  string
 		sim   simcluster.Cluster
 		leaf  int  // nodes per leaf; 0: unknown
@@ -99,7 +100,7 @@ func TestPageNamesThePart(t *testing.T) {
 			Evidence: []record.Evidence{{From: "/sys/bus/pci/devices/0000:5e:00.0/current_link_speed", Value: "16.0 GT/s PCIe"}},
 			Remedy:   "reseat the card"}}},
 			want: []string{"FAIL: 3 of 64 nodes failed", "gpu041: port of rail 6, sending (mlx5_6:1)", "--only gpu041</code>"}},
-	} {
+	}) {
 		if os.Getenv("BUSBW_PAGES") == "" && c.name != "sender" && c.name != "two" && c.name != "leaf" {
 			continue // takes seconds of CPU time
 		}

@@ -237,6 +237,9 @@ func TestPlanExplainsFilesAfterLike(t *testing.T) {
 
 // NCCL's trees gain a fixed time with each doubling, where a ring would take 1.4 ms on 256 nodes.
 func TestPlanLikeTrees(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	like := strings.Join(treeLogs(t), ",")
 	row := plannedRows(t, "--like", like, "--nodes", "256", "--sizes", "8")[0]
 	var us []float64

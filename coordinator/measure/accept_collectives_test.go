@@ -170,7 +170,7 @@ func TestAcceptBlocks(t *testing.T) {
 
 // A fault of the set-up fails no node.
 func TestAcceptWithoutLibraries(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range skiptest.First(1, []struct {
 		name    string
 		gpus    simcluster.GPUs
 		unknown int // nodes with an unknown finding and its remedy
@@ -181,7 +181,7 @@ func TestAcceptWithoutLibraries(t *testing.T) {
 		{"one lacks CUDA", simcluster.GPUs{NoCUDA: []int{0}}, 1, 5, record.NativeEngine},
 		{"all lack NCCL", simcluster.GPUs{NoNCCL: []int{0, 1, 2, 3, 4, 5}}, 6, 0, record.NativeEngine},
 		{"no queue pairs", simcluster.GPUs{NoQueuePairs: true}, 0, 6, record.NCCLEngine},
-	} {
+	}) {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 6, 2, twoNodeLimits)
 			sim.GPUs = &c.gpus

@@ -9,6 +9,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
+	"busbw/reports/skiptest"
 )
 
 // h100Limits returns the limits of the shipped profile, without the hardware that simulated nodes lack.
@@ -23,7 +24,7 @@ func h100Limits(t *testing.T) *profile.Profile {
 
 // The estimate is within a quarter of the simulated duration.
 func TestEstimatedDuration(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range skiptest.First(1, []struct {
 		nodes, ranks int
 		change       func(*AcceptOptions)
 	}{
@@ -35,7 +36,7 @@ func TestEstimatedDuration(t *testing.T) {
 		{5, 2, func(o *AcceptOptions) { o.Soak = 10 * time.Minute }},
 		{6, 2, func(o *AcceptOptions) { o.Engine = record.NCCLEngine }},
 		{40, 2, func(*AcceptOptions) {}},
-	} {
+	}) {
 		simulate(t, fmt.Sprint(c.nodes), func(t *testing.T) {
 			if testing.Short() && c.nodes > 6 {
 				t.Skip("takes seconds")

@@ -178,7 +178,7 @@ func TestSlowTraysOnTheNetwork(t *testing.T) {
 	crowded := func(nodes []int, groups int) float64 { return slowTrays(1/float64(groups), 0, 2)(nodes, 0) }
 	everyBlock := func(gbps float64) func([]int, int) float64 { return func([]int, int) float64 { return gbps } }
 	const failsTray, warns = "fail failed %v unverified [] causes [block-speed]", "warn failed [] unverified [] causes "
-	for _, c := range skiptest.First(4, []struct {
+	for _, c := range skiptest.First(2, []struct {
 		name       string
 		trays      []int
 		busbw      func([]int, int) float64
@@ -244,7 +244,7 @@ func hangInNetworkTest(c simcluster.Command) error {
 
 func TestSocketsBesideWorkingPorts(t *testing.T) {
 	const all = "fail failed [] unverified [0 1 2 3] causes "
-	for _, c := range skiptest.First(4, []struct {
+	for _, c := range skiptest.First(2, []struct {
 		name, layer string
 		trays       []int
 		network     func(int) string

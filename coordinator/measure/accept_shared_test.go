@@ -179,7 +179,7 @@ func TestFaultBesideASharedProblem(t *testing.T) {
 
 func TestOnlyMostNodesShareAProblem(t *testing.T) {
 	problems := sharedProblems()
-	for _, c := range []struct {
+	for _, c := range skiptest.First(2, []struct {
 		plant        func(*simcluster.Cluster, int)
 		nodes, among int
 		statuses     string
@@ -192,7 +192,7 @@ func TestOnlyMostNodesShareAProblem(t *testing.T) {
 		{problems[2].plant, 3, 4, "uuup", 4},
 		{problems[4].plant, 3, 4, "uuup", 4},
 		{failCheck(findingid.GPUXid, simcluster.GPU(0)), 3, 3, "uuu", 0},
-	} {
+	}) {
 		simulate(t, c.statuses, func(t *testing.T) {
 			sim, o := h100s(t, c.among)
 			c.plant(sim, c.nodes)
@@ -285,7 +285,7 @@ func TestCauseOfSlowCollectives(t *testing.T) {
 			}
 		}
 	}
-	for _, c := range []struct {
+	for _, c := range skiptest.First(2, []struct {
 		name   string
 		nodes  int
 		plant  plants
@@ -304,7 +304,7 @@ func TestCauseOfSlowCollectives(t *testing.T) {
 		{"all blocks, and all ports", 4, plants{rates(480, 250), func(sim *simcluster.Cluster) {
 			sim.Bandwidth = func(_, _, _ int) float64 { return 32 }
 		}}, []string{"something"}, ""},
-	} {
+	}) {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := h100s(t, c.nodes)
 			for _, plant := range c.plant {

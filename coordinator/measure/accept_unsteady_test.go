@@ -133,6 +133,9 @@ func (n *unsteadyCounts) add(f *changingFabric, got *AcceptResult) {
 
 // A shared uplink explains why blocks are faster alone, but must not excuse a port.
 func TestSharedUplinkHidesNoUnsteadyPort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("package pairs has a quick test of the rule")
+	}
 	simulate(t, "unsteady port", func(t *testing.T) {
 		f := newChangingFabric(t, 4, 1)
 		f.oversubscription()
@@ -153,6 +156,9 @@ func TestSharedUplinkHidesNoUnsteadyPort(t *testing.T) {
 }
 
 func TestAcceptStatesSlowTestsThatCanBeChance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("package pairs has a quick test of the rule")
+	}
 	for name, slowTest := range map[string]int{"in the pair stage": 4, "after a slow collective": 22} {
 		simulate(t, name, func(t *testing.T) {
 			f := newChangingFabric(t, 4, 1)
@@ -336,6 +342,9 @@ func TestPartThatIsSlowInAllLongRounds(t *testing.T) {
 }
 
 func TestUplinkThatIsFullOnlyInTheLongRounds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("package pairs has a quick test of the rule")
+	}
 	for ratio, want := range map[float64]record.Verdict{0: record.Warn, 1: record.Fail} {
 		simulate(t, fmt.Sprint("--max-oversubscription ", ratio), func(t *testing.T) {
 			f := newChangingFabric(t, 4, 1)
@@ -430,6 +439,9 @@ func TestOneStallOfTwoNodesIsRepeated(t *testing.T) {
 }
 
 func TestOversubscribedUplinkInTheLongRounds(t *testing.T) {
+	if testing.Short() {
+		t.Skip("package pairs has a quick test of the rule")
+	}
 	for share, wantOK := range map[float64]bool{1: true, 0.5: false} {
 		simulate(t, fmt.Sprint("it keeps ", share), func(t *testing.T) {
 			f := newChangingFabric(t, 4, 1)
@@ -452,6 +464,9 @@ func TestOversubscribedUplinkInTheLongRounds(t *testing.T) {
 }
 
 func TestLaterLossOfAllPairsLeavesAPortFailed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("package pairs has a quick test of the rule")
+	}
 	simulate(t, "both have half the rate", func(t *testing.T) {
 		f := newChangingFabric(t, 4, 1)
 		f.share = func(from, to, rail int) float64 {

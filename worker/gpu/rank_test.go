@@ -96,7 +96,7 @@ func TestPeerConformance(t *testing.T) {
 // Results are correct with only the declared dependencies: streams run as late as possible, and graph nodes in any
 // allowed order.
 func TestOnlyWhatIsDeclared(t *testing.T) {
-	for _, c := range skiptest.First(2, []struct {
+	for _, c := range skiptest.First(1, []struct {
 		name  string
 		most  int // recordings
 		ranks []int

@@ -162,7 +162,7 @@ func (c *verbsCluster) run(one collectives.Case) error {
 func TestEveryAlgorithmOverVerbs(t *testing.T) {
 	small, large := Slots{Bytes: 2048, Count: 8}, Slots{Bytes: 40 << 10, Count: 4}
 	direct, staged := verbsNode{true, true, small}, verbsNode{false, false, small}
-	for seed, c := range skiptest.First(2, []struct {
+	for seed, c := range skiptest.First(1, []struct {
 		name           string
 		nodes          []verbsNode
 		perNode, ports int

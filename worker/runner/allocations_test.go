@@ -18,7 +18,7 @@ import (
 // The garbage collector is off while ranks run, so allocations in a collective accumulate and cause page faults.
 // Package rdma has the same test for queue pairs.
 func TestCollectivesAllocateNothing(t *testing.T) {
-	for _, c := range skiptest.First(3, []struct {
+	for _, c := range skiptest.First(2, []struct {
 		name, memory, engine string
 		nodes                []int
 		fake, settings       []string
