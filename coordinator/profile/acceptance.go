@@ -89,7 +89,8 @@ func (a *Acceptance) otherLimit(l *Limit) []record.Finding {
 		}
 		why = "no pair was measured"
 		if a.HasPairs {
-			why = fmt.Sprintf("pairs were measured over %s in %s memory, with %s", a.PairLink, a.PairMemory, Size(record.PairMessageBytes(a.Results)))
+			size := Size(record.PairMessageBytes(a.Results))
+			why = fmt.Sprintf("pairs were measured over %s in %s memory, with %s", a.PairLink, a.PairMemory, size)
 		}
 	default:
 		if slices.ContainsFunc(a.Results, func(r record.Result) bool { return l.appliesToDevice(&r) }) {
