@@ -36,9 +36,14 @@ func Tables(text []byte) ([]Table, error) {
 	}
 	var all []Table
 	t := Table{Form: form}
+	addText := func(text ...row) {
+		for _, r := range text {
+			t.Above = append(t.Above, Row{r.Line, []string{lines[r.at].text}})
+		}
+	}
 	width := form.commonWidth(rows)
 	for i := 0; i < len(rows); {
-		n := form.headerWidth(rows, i)
+		first, n := i, form.headerWidth(rows, i)
 		switch {
 		case n > 0:
 			t.setHeader(rows[i], n)
@@ -48,11 +53,15 @@ func Tables(text []byte) ([]Table, error) {
 				i++
 			}
 		case len(rows[i].Cells) < 2 || len(rows[i].Cells) != width || rows[i].comment:
-			t.Above = append(t.Above, Row{rows[i].Line, []string{lines[rows[i].at].text}})
+			addText(rows[i])
 			i++
 			continue
 		}
-		i = t.addRows(rows, i)
+		if i = t.addRows(rows, i); t.HasHeader && len(t.Rows) == 0 { // then it is only text
+			t = Table{Form: form, Above: t.Above}
+			addText(rows[first:i]...)
+			continue
+		}
 		t.guessColumns()
 		all = append(all, t)
 		t = Table{Form: form}

@@ -171,6 +171,9 @@ func FuzzTables(f *testing.F) {
 		}
 		last := 0
 		for _, table := range tables {
+			if table.HasHeader && len(table.Rows) == 0 {
+				t.Fatalf("%q: the header %q has no row", s, table.Columns)
+			}
 			for _, r := range table.Rows {
 				if len(r.Cells) != len(table.Columns) || r.Line <= last {
 					t.Fatalf("%q: line %d has %d cells of %d", s, r.Line, len(r.Cells), len(table.Columns))
