@@ -174,8 +174,11 @@ func (t *Table) addUnits(cells []string) {
 
 // isMatrixHeader reports whether the rows below row i are named like its columns.
 func (f Form) isMatrixHeader(rows []row, i int) bool {
-	names := rows[i].Cells
-	if len(rows[i+1].Cells) <= len(names) && len(names) > 1 && !strings.EqualFold(rows[i+1].Cells[0], names[0]) {
+	names, next := rows[i].Cells, rows[i+1].Cells
+	if len(next) == 0 { // a bare #
+		return false
+	}
+	if len(next) <= len(names) && len(names) > 1 && !strings.EqualFold(next[0], names[0]) {
 		names = names[1:] // skip the corner cell
 	}
 	if len(names) < 2 {

@@ -160,6 +160,27 @@ func TestAnyTableInAnyForm(t *testing.T) {
 	}
 }
 
+// A bare # has no cell.
+func TestTablesOfEveryShortText(t *testing.T) {
+	lines := []string{"#", "|", "a b", "a 1 2", "b 1 2", "# a b", "| a | b |", "| a | 1 | 2 |", "| b | 1 | 2 |"}
+	var extend func(text string, more int)
+	extend = func(text string, more int) {
+		tables, _ := Tables([]byte(text))
+		for _, table := range tables {
+			if table.HasHeader && len(table.Rows) == 0 {
+				t.Fatalf("%q: the header %q has no row", text, table.Columns)
+			}
+		}
+		if more == 0 {
+			return
+		}
+		for _, line := range lines {
+			extend(text+line+"\n", more-1)
+		}
+	}
+	extend("", 4)
+}
+
 func FuzzTables(f *testing.F) {
 	f.Add("src;dst;x\na;b;3,92\n")
 	f.Add("| a | b |\n|--|--|\n| 1 | \"x |\n")
