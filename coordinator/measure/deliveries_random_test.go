@@ -5,10 +5,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
@@ -131,6 +133,18 @@ func unsteadyBesideSlowPort(a *siteAcceptance) {
 	a.AddFault(simcluster.BadCable).Index = rail
 }
 
+// uplinksInLongRounds slows a leaf's uplinks for some seconds. Eight nodes are in their long rounds from 115 s to 200 s.
+func uplinksInLongRounds(minSeconds, maxSeconds float64) func(*siteAcceptance) {
+	return func(a *siteAcceptance) {
+		r := rand.New(rand.NewPCG(a.Seed, 1))
+		between := func(low, high float64) time.Duration { return time.Duration((low + (high-low)*r.Float64()) * float64(time.Second)) }
+		f := a.AddFault(simcluster.SlowUplinks)
+		f.Share, f.From = 0.2+0.2*r.Float64(), between(115, 200)
+		f.Until = f.From + between(minSeconds, maxSeconds)
+		a.opts.LongRounds = pairs.MinLongRounds
+	}
+}
+
 func longRoundsOfARetest(a *siteAcceptance) { a.opts.LongRounds = pairs.RetestLongRounds }
 
 func retestOfUnsteadyPort(a *siteAcceptance) {
@@ -150,6 +164,7 @@ func deliveryRows() []deliveryRow {
 	verified := deliveryGoal{"at most 1 % of the healthy nodes are unverified", func(n *deliveryTally) bool {
 		return n.healthy.share(accept.Unverified) <= 0.01
 	}}
+	fewAccepted := deliveryGoal{"at most 10 % are accepted", func(n *deliveryTally) bool { return 10*n.accepted <= len(n.minutes) }}
 	asFast := deliveryGoal{"no slower than release 0.10", func(n *deliveryTally) bool { return stats.Median(n.minutes) <= healthyMinutes }}
 
 	all := []simcluster.Fabric{simcluster.NonBlocking, simcluster.Oversubscribed, simcluster.ECMP}
@@ -170,6 +185,7 @@ func deliveryRows() []deliveryRow {
 		{"healthy", 9, nonBlocking, hgx, eight, noFault, []deliveryGoal{verified, asFast}},
 		{"shared-links", 12, shared, hgx, upTo16, noFault, []deliveryGoal{verified}},
 		{"long-rounds", 6, shared, hgx, eight, longRoundsOfARetest, []deliveryGoal{verified}},
+		{"uplink", 36, all, []int{1, simcluster.HGXPorts}, eight, uplinksInLongRounds(65, 150), []deliveryGoal{fewAccepted}},
 		{"burst", 24, all, hgx, eight, (*siteAcceptance).AddBurst, nil},
 	}
 }

@@ -159,9 +159,10 @@ func TestLossOfAllPairsPassesOnlyIfItEndsSoon(t *testing.T) {
 	for _, c := range []struct {
 		loss, budget time.Duration
 		good         int
+		fails        bool // it has lasted over a minute, and not ended
 	}{
-		{55 * time.Second, time.Hour, 6}, {70 * time.Second, time.Hour, 0}, {100 * time.Second, time.Hour, 0},
-		{time.Hour, 100 * time.Second, 0}, {time.Hour, 3 * time.Minute, 0},
+		{55 * time.Second, time.Hour, 6, false}, {70 * time.Second, time.Hour, 0, false}, {100 * time.Second, time.Hour, 0, false},
+		{time.Hour, 100 * time.Second, 0, false}, {time.Hour, 3 * time.Minute, 0, true},
 	} {
 		simulate(t, fmt.Sprint(c.loss, " of ", c.budget), func(t *testing.T) {
 			sim, o, began := newCluster(t, 6, 1), newPairOptions(t), time.Now()
@@ -176,8 +177,8 @@ func TestLossOfAllPairsPassesOnlyIfItEndsSoon(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r := out.Report; len(r.Good) != c.good || r.Verdict() == record.Fail {
-				t.Errorf("%s, and %v pass; want %d to pass, and no failure", r.Verdict(), r.Good, c.good)
+			if r := out.Report; len(r.Good) != c.good || (r.Verdict() == record.Fail) != c.fails {
+				t.Errorf("%s, and %v pass; want %d to pass, and a failure: %t", r.Verdict(), r.Good, c.good, c.fails)
 			}
 		})
 	}

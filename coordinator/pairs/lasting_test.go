@@ -150,7 +150,7 @@ func TestLaterLossOfManyPairsClearsNoFailedPort(t *testing.T) {
 		isSlow   func(float64) bool
 		minNodes int
 		from     float64 // s at which the others become as slow
-	}{{"constant", always, 3, 20}, {"unsteady", often, 8, 40}} {
+	}{{"constant", always, 3, 20}, {"unsteady", often, 8, 70}} {
 		for part, has := range map[string]func(Sample) bool{"every pair": anyPair, "rail": onFirstRail} {
 			for nodes := c.minNodes; nodes <= 12; nodes++ {
 				own, shared := slowWhen(0.5, port{1, 0}.isEndOf, c.isSlow), slowWhen(0.5, has, after(c.from))
@@ -197,20 +197,6 @@ func TestLateLossAfterFewRounds(t *testing.T) {
 			if !slices.Equal(failedAlone(r), []string{"n1"}) {
 				t.Errorf("%d nodes, %d rounds: %+v", nodes, rounds, r.Findings())
 			}
-		}
-	}
-}
-
-// Eight transfers of the first of four rails become faster, so new routes explain two losses on another.
-func TestGainsExcuseOnlyAsManyLossesAsARailHasOnAverage(t *testing.T) {
-	transfers := func(count, rail int, first, later float64) [][]Sample {
-		return slices.Repeat([][]Sample{{{B: 1, Rail: rail, Value: first}, {B: 1, Rail: rail, Value: later}}}, count)
-	}
-	for losses, want := range map[int]int{2: 0, 3: 3} {
-		c := lossCheck{Table: &Table{Rails: 4, streamed: true}, levels: []Level{{Slow: 44}}, perCycle: 1}
-		c.transfers = slices.Concat(transfers(8, 0, 24, 48), transfers(losses, 1, 48, 24))
-		if got := len(slices.Concat(c.losses(LongPartners, LongPartners, 1)...)); got != want {
-			t.Errorf("%d of %d losses count, want %d", got, losses, want)
 		}
 	}
 }

@@ -10,8 +10,8 @@ import (
 const (
 	// LongPartners is the number of partners that a node has in turn, in the long rounds and in a trial.
 	LongPartners = 3
-	// MinLongRounds are one series with each partner, and a check for lasting losses.
-	MinLongRounds = LongPartners*seriesRounds + LongPartners
+	// MinLongRounds are one series with each partner, each followed by a check for lasting losses.
+	MinLongRounds = LongPartners * (seriesRounds + LongPartners)
 	// RetestLongRounds show that a port is repaired, if its slow spells came every minute or more often.
 	RetestLongRounds = 48
 
@@ -42,34 +42,36 @@ type Search struct {
 	LongRounds  int // the least number
 
 	done, series int
+	checks       int // in a row, for an open loss
 	afterTrial   bool
 }
 
 // Next returns what to measure before the table is judged again, or nil if r is final.
 func (s *Search) Next(t *Table, r *Report) (steps []LongStep) {
-	switch left := max(s.LongRounds, r.LongRounds()) - s.done; {
-	case r.HasOpenLoss:
-		return s.lossCheck(t, LongPartners)
+	switch left := min(seriesRounds+LongPartners, max(s.LongRounds, r.LongRounds())-s.done); {
+	case r.HasOpenLoss && s.checks < maxChecks:
+		s.checks++
+		return s.check(t, LongPartners)
 	case left > 0:
-		if left > MinLongRounds+LongPartners {
-			left = MinLongRounds
+		s.done, s.checks = s.done+left, 0
+		if left > LongPartners {
+			steps = append(steps, s.nextSeries(t, r, left-LongPartners))
 		}
-		s.done += left
-		return append(s.inSeries(t, r, left-LongPartners), s.lossCheck(t, min(left, LongPartners))...)
+		return append(steps, s.check(t, min(left, LongPartners))...)
 	case r.needs.trial != nil:
 		for _, lineup := range slices.Repeat(r.needs.trial, trialCycles) {
 			steps = append(steps, LongStep{Rounds: 1, Trial: lineup})
 		}
 		s.afterTrial = true
 	case s.afterTrial: // an uplink that became slow meanwhile must not fail the suspect
-		s.afterTrial = false
-		return s.lossCheck(t, LongPartners)
+		s.afterTrial, s.checks = false, 0
+		return s.check(t, LongPartners)
 	}
 	return steps
 }
 
-// lossCheck repeats some of the usual rounds. Each gets new connections, so that no collision lasts.
-func (s *Search) lossCheck(t *Table, rounds int) (steps []LongStep) {
+// check repeats some of the usual rounds. Each gets new connections, so that no collision lasts.
+func (s *Search) check(t *Table, rounds int) (steps []LongStep) {
 	usual := roundsToRepeat(len(t.Nodes), s.UsualRounds)
 	for i := range rounds {
 		steps = append(steps, LongStep{Rounds: 1, Nodes: usual[i%len(usual)]})
@@ -77,12 +79,9 @@ func (s *Search) lossCheck(t *Table, rounds int) (steps []LongStep) {
 	return steps
 }
 
-// inSeries returns rounds that keep their connections, so that collisions do not vary.
-func (s *Search) inSeries(t *Table, r *Report, rounds int) (steps []LongStep) {
+// nextSeries returns rounds that keep their connections, so that collisions do not vary.
+func (s *Search) nextSeries(t *Table, r *Report, rounds int) LongStep {
 	lineups := neighborRounds(len(t.Nodes), r.Sharing.ReliableGroups(t.Nodes))
-	for ; rounds > 0; rounds -= seriesRounds {
-		steps = append(steps, LongStep{Rounds: min(rounds, seriesRounds), Nodes: lineups[s.series%len(lineups)], Series: s.series + 1})
-		s.series++
-	}
-	return steps
+	s.series++
+	return LongStep{Rounds: rounds, Nodes: lineups[(s.series-1)%len(lineups)], Series: s.series}
 }

@@ -58,6 +58,13 @@ type screen struct {
 	signs []sign
 }
 
+// hasSeries is false for the long rounds of release 0.10, which are all checks.
+func (t *Table) hasSeries() bool { return len(t.Long) > 0 && t.Long[0].series > 0 }
+
+func (s *screen) slowPairs(test []Sample) int {
+	return len(slices.Compact(sliceutil.Map(sliceutil.Filter(test, s.isSlow), nodesOf)))
+}
+
 // newScreen collects the lags, which are slower than their peers in the same test, and the dips, which are slower than another test
 // of their series. A series keeps its routes, so neither a collision nor a shared uplink makes a dip.
 func (t *Table) newScreen(hasSharedLinks bool) *screen {
@@ -65,12 +72,14 @@ func (t *Table) newScreen(hasSharedLinks bool) *screen {
 	beyondSharing, dips, connected := sign{mayCollide: true}, sign{}, testsOf(t.Bandwidth)
 	for _, series := range sliceutil.Runs(t.Long, func(a, b Sample) bool { return a.series == b.series }) {
 		tests := testsOf(series)
-		if series[0].series == 0 {
-			connected = append(connected, tests...)
-			continue
-		}
+		isCheck := series[0].series == 0
+		isOwn := func(test []Sample) bool { return isCheck && (!t.hasSeries() || s.slowPairs(test) <= 1) }
 		for _, repeats := range sliceutil.GroupBy(tests, func(test []Sample) [2]int { return t.units(test[0]) }) {
-			connected = append(connected, repeats[0]) // a collision counts once
+			// A collision counts once, as does a loss of several pairs for which checks go on.
+			connected = append(append(connected, repeats[0]), sliceutil.Filter(repeats[1:], isOwn)...)
+		}
+		if isCheck {
+			continue
 		}
 		isOfFew := func(slow []Sample) bool { return len(slow) == 1 || !isMost(len(slow), len(tests[0])) }
 		if hasSharedLinks && !t.streamed { // TCP shares a link unevenly, so only a drop from the full rate counts
@@ -226,12 +235,16 @@ func (s *screen) chance(g sign, known portSet, p port, faults int) float64 {
 }
 
 // nextSuspect returns the port that stands out by the most reliable sign, if any does. A second unsteady port does not hide it.
-func (s *screen) nextSuspect(known, tried portSet) (suspect port, ok bool) {
-	hasSeries, trials := len(s.Long) > 0 && s.Long[0].series > 0, map[int]int{}
+// One that is still slow comes first, because it would spoil the trial of another as its partner or control.
+func (s *screen) nextSuspect(known, tried, stillSlow portSet) (suspect port, ok bool) {
+	hasSeries, trials := s.hasSeries(), map[int]int{}
 	for _, x := range s.trials {
 		trials[x.node]++
 	}
 	ports := s.portsExcept(known, tried) // the ends of a pair can tie on all rails
+	if i := slices.IndexFunc(ports, func(p port) bool { return stillSlow[p] }); i >= 0 {
+		return ports[i], true
+	}
 	slices.SortStableFunc(ports, func(a, b port) int { return trials[a.node] - trials[b.node] })
 	for _, g := range s.signs {
 		p, points := worstOf(ports, s.points(g, known))

@@ -75,7 +75,9 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 		q.needs.longRounds = MinLongRounds
 	}
 	q.judgeTrials()
-	q.judgeUntried()
+	checked := t.transfers(r.Levels, alwaysSlow)
+	spells := q.spells(checked, r.Sharing)
+	q.judgeUntried(stillSlow(spells))
 	if len(t.Long) > 0 && len(q.culprits) > 0 && r.Verdict() != record.Pass { // the slow spells may look like noise, or slow partners
 		view := *t
 		view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool {
@@ -95,9 +97,7 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 		}
 	}
 	r.needs = q.needs
-	if len(t.Long) > 0 {
-		q.flagLasting(r, alwaysSlow)
-	}
+	q.flagLasting(r, spells, checked)
 	q.stateSlowTests(r)
 	return r
 }
@@ -147,10 +147,10 @@ func (q *inquiry) judgeTrials() {
 }
 
 // judgeUntried plans the next trial, and keeps the suspects that have had none from passing.
-func (q *inquiry) judgeUntried() {
+func (q *inquiry) judgeUntried(stillSlow portSet) {
 	fruitless := sliceutil.Count(q.trials, func(x trial) bool { return !q.failed[x.port] })
 	for {
-		p, ok := q.nextSuspect(q.known, q.tried)
+		p, ok := q.nextSuspect(q.known, q.tried, stillSlow)
 		if !ok {
 			return
 		}

@@ -1,6 +1,7 @@
 package pairs
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -8,39 +9,55 @@ import (
 	"busbw/reports/sliceutil"
 )
 
-// twoLeaves is a fabric whose pairs across the leaves share uplinks, or else collide at random for as long as they are connected.
-type twoLeaves struct {
+// A timedLeaves has pairs across its leaves that share uplinks, or else collide at random for as long as they are connected.
+type timedLeaves struct {
 	*timedFabric
-	place   []int
+	place   []int // modulo leaves, the leaf of each node
+	leaves  int
+	ratio   float64 // of a leaf's ports to its uplinks, unless the pairs collide
 	collide bool
 	seed    uint64
 }
 
-func newTwoLeaves(seed uint64) *twoLeaves {
+func newTwoLeaves(seed uint64) *timedLeaves {
 	rng := rand.New(rand.NewPCG(seed, 12))
 	nodes := 8 + 2*rng.IntN(3)
-	return &twoLeaves{newTimedFabric(nodes, 1+rng.IntN(2), nil), rng.Perm(nodes), seed%2 == 1, seed}
+	return &timedLeaves{timedFabric: newTimedFabric(nodes, 1+rng.IntN(2), nil), place: rng.Perm(nodes), leaves: 2, ratio: 2,
+		collide: seed%2 == 1, seed: seed}
 }
 
-func (f *twoLeaves) crosses(s Sample) bool { return f.place[s.A]%2 != f.place[s.B]%2 }
+func (f *timedLeaves) leafOf(node int) int { return f.place[node] % f.leaves }
 
-func (f *twoLeaves) shareOfUplink(s Sample, _ float64) float64 {
-	if !f.crosses(s) {
-		return 1
+func (f *timedLeaves) usesUplinkOf(leaf int, s Sample) bool {
+	return (f.leafOf(s.A) == leaf) != (f.leafOf(s.B) == leaf)
+}
+
+// crosses reports whether s uses the uplink of the first leaf.
+func (f *timedLeaves) crosses(s Sample) bool { return f.usesUplinkOf(0, s) }
+
+// shareOfLeaf returns the share of a port's rate that the uplink of a leaf has for s. It is above 1 if the uplink is not full.
+func (f *timedLeaves) shareOfLeaf(leaf int, s Sample) float64 {
+	if !f.usesUplinkOf(leaf, s) {
+		return math.Inf(1)
 	}
-	spines, ports := 1, float64(len(f.Nodes))/4
+	size := len(f.Nodes) / f.leaves
+	spines, ports := 1, float64(size)/f.ratio
 	if f.collide {
-		spines, ports = len(f.Nodes)/2, 1
+		spines, ports = size, 1
 	}
 	spine := func(x Sample) int {
 		return rand.New(rand.NewPCG(f.seed, uint64(f.connects<<16+min(x.A, x.B)<<4+x.Rail))).IntN(spines)
 	}
-	flows := sliceutil.Count(f.running, func(x Sample) bool { return x.Rail == s.Rail && f.crosses(x) && spine(x) == spine(s) })
-	return min(1, ports/float64(flows))
+	competes := func(x Sample) bool { return x.Rail == s.Rail && f.usesUplinkOf(leaf, x) && spine(x) == spine(s) }
+	return ports / float64(sliceutil.Count(f.running, competes))
+}
+
+func (f *timedLeaves) shareOfUplink(s Sample, _ float64) float64 {
+	return min(1, f.shareOfLeaf(f.leafOf(s.A), s), f.shareOfLeaf(f.leafOf(s.B), s))
 }
 
 // judgeWith starts the clock of the fault after the survey.
-func (f *twoLeaves) judgeWith(t *testing.T, longRounds int, withFault func(Sample, float64) float64) *Report {
+func (f *timedLeaves) judgeWith(t *testing.T, longRounds int, withFault func(Sample, float64) float64) *Report {
 	f.share = f.shareOfUplink
 	f.measureUsual(Rounds(len(f.Nodes), 0)...)
 	err := Survey(&f.Table, limitOf40(), func(round [][2]int, _ Direction) error {
@@ -56,7 +73,7 @@ func (f *twoLeaves) judgeWith(t *testing.T, longRounds int, withFault func(Sampl
 	return r
 }
 
-func (f *twoLeaves) repeatSlowTestsAlone() {
+func (f *timedLeaves) repeatSlowTestsAlone() {
 	f.share = product()
 	f.repeatSlowTests(1)
 }

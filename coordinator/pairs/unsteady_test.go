@@ -78,7 +78,7 @@ func TestSuspectWithoutATrialIsNotVerified(t *testing.T) {
 	for seconds, want := range map[float64]record.Verdict{1: record.Pass, 4: record.Unknown, 5: record.Warn, 30: record.Warn} {
 		f := newTimedFabric(8, 2, slowWhen(0.5, port{1, 0}.isEndOf, between(10, 10+seconds)))
 		f.measureUsual(Rounds(8, 0)...)
-		f.measureLong(new(Search).lossCheck(&f.Table, 16))
+		f.measureLong(new(Search).check(&f.Table, 16))
 		r, isHeld := reportOf(t, &f.Table, limitOf40()), want != record.Pass
 		if r.Verdict() != want || slices.Contains(r.Good, "n1") == isHeld || r.HasUnsteady() != isHeld || len(r.Good) < 7 {
 			t.Errorf("%g slow tests: %s, and %v pass", seconds, r.Verdict(), r.Good)
@@ -90,7 +90,9 @@ func TestManyUnsteadyPortsDoNotHideEachOther(t *testing.T) {
 	const nodes, apart = 192, 13
 	f := newTimedFabric(nodes, 1, slowWhen(0.5, func(s Sample) bool { return s.A%apart == 0 || s.B%apart == 0 }, spellsFrom(5)))
 	f.measureUsual(Rounds(nodes, 3)...)
-	f.measureLong((&Search{UsualRounds: 3, LongRounds: MinLongRounds}).Next(&f.Table, &Report{}))
+	for s := (Search{UsualRounds: 3, LongRounds: MinLongRounds}); s.done < s.LongRounds; {
+		f.measureLong(s.Next(&f.Table, &Report{}))
+	}
 	r := reportOf(t, &f.Table, limitOf40())
 	for n, name := range f.Nodes {
 		if slices.Contains(r.Good, name) == (n%apart == 0) {

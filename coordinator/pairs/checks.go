@@ -1,0 +1,197 @@
+package pairs
+
+import (
+	"slices"
+	"time"
+
+	"busbw/reports/sliceutil"
+	"busbw/reports/straggler"
+)
+
+// A trial needs a control that stays fast, so it cannot show a loss of an uplink, of all pairs, or of the only pair. So a check follows
+// each series: it repeats three usual rounds on new connections, and checks go on while they show a loss. These numbers are our choice.
+const (
+	maxBurst = time.Minute // for which other load may slow pairs that pass
+	// A test counts for this long, so that maxBurst neither takes thousands of short tests, nor passes in one pause.
+	minTestTime, maxTestTime = time.Second, 4 * time.Second
+
+	maxChecks      = 16  // in a row
+	collisionTests = 6   // of a check, which one collision of two pairs slows
+	unevenShare    = 0.6 // what a transfer keeps of its first bandwidth on a healthy shared link, over TCP or NCCL
+)
+
+// A transfer holds the tests of two ports in one direction, beside the same pairs.
+type transfer struct {
+	first  Sample   // in the usual rounds
+	checks []Sample // by age: the newest first
+	level  *Level
+	want   float64 // GB/s below which it has lost bandwidth
+}
+
+func (x transfer) rail() int { return x.first.Rail }
+
+func (x transfer) best() float64 { return slices.Max(valuesOf(x.checks)) }
+
+// transfers returns what the checks have measured, except the pairs of the given ports. It leaves want open.
+func (t *Table) transfers(levels []Level, except portSet) (all []transfer) {
+	first := map[[2]int]Sample{}
+	for i := len(t.Bandwidth) - 1; i >= 0 && len(t.Long) > 0; i-- {
+		first[t.units(t.Bandwidth[i])] = t.Bandwidth[i]
+	}
+	for _, checks := range sliceutil.GroupBy(sliceutil.Filter(t.Long, func(s Sample) bool { return s.series == 0 }), t.units) {
+		s, wasTested := first[t.units(checks[0])]
+		i := slices.IndexFunc(levels, func(lv Level) bool { return lv.Direction == s.Direction && lv.HasRail(s.Rail) })
+		if wasTested && i >= 0 && !except.hasEndOf(s) {
+			slices.Reverse(checks)
+			all = append(all, transfer{first: s, checks: checks, level: &levels[i]})
+		}
+	}
+	return all
+}
+
+// routesCollide reports whether new connections have made slow transfers faster, or pairs were slow together in a usual test
+// without groups of nodes that explain it.
+func (q *inquiry) routesCollide(all []transfer, shared *Sharing) bool {
+	hasGained := func(x transfer) bool {
+		return x.first.Value < x.level.Slow && straggler.PairBandwidth.Slow(x.first.Value, x.best())
+	}
+	slow := sliceutil.Filter(q.Bandwidth, func(s Sample) bool { return q.isSlow(s) && q.isOpen(s) })
+	byTest := sliceutil.GroupBy(slow, func(s Sample) [2]int { return [2]int{s.Test, s.Rail} })
+	wereSlowTogether := slices.ContainsFunc(byTest, func(onRail []Sample) bool { return len(onRail) >= minWitnesses })
+	return sliceutil.Count(all, hasGained) >= q.Rails || wereSlowTogether && shared.ReliableGroups(q.Nodes) == nil
+}
+
+// setLimits sets what each transfer must reach. Long tests can be a little slower for all.
+func (t *Table) setLimits(all []transfer, routesCollide bool) {
+	kept := min(1, median(sliceutil.Map(all, func(x transfer) float64 { return median(valuesOf(x.checks)) / x.first.Value })))
+	for _, x := range sliceutil.Pointers(all) {
+		lv, first := x.level, x.first.Value
+		switch wasShared, clearLoss := first < max(lv.Slow, lv.Absolute), straggler.SinglePair.Limit(first); {
+		case wasShared && !t.streamed:
+			x.want = unevenShare * first
+		case wasShared || routesCollide:
+			x.want = min(lv.Slow, clearLoss)
+		default:
+			x.want = max(lv.Absolute, min(lv.Slow, max(clearLoss, straggler.PairBandwidth.Limit(kept*first))))
+		}
+	}
+}
+
+// recoveries counts the transfers that were no longer slow, by the age of the check.
+func (q *inquiry) recoveries(all []transfer) map[int]float64 {
+	count := map[int]float64{}
+	for _, x := range all {
+		values := append(valuesOf(x.checks), x.first.Value)
+		for age, now := range values[:len(x.checks)] {
+			crossed := func(limit float64) bool { return values[age+1] < limit && now >= limit }
+			if (crossed(x.want) || crossed(x.level.Slow)) && !q.failed.hasEndOf(x.first) {
+				count[age]++
+			}
+		}
+	}
+	return count
+}
+
+// A spell holds the transfers of a rail that were slow in some consecutive checks, with only those checks.
+type spell struct {
+	lost             []transfer
+	isLatest, isLong bool // it includes the last check; it may have lasted over maxBurst
+}
+
+// spells returns the losses that chance does not explain. Noise and colliding routes end as many losses as they begin, so a spell's
+// slow tests must outnumber the recoveries of one check. Where routes collide, the spell must also cut some nodes off.
+func (q *inquiry) spells(all []transfer, shared *Sharing) (spells []spell) {
+	routesCollide := q.routesCollide(all, shared)
+	q.setLimits(all, routesCollide)
+	anywhere := q.recoveries(all)
+	for _, rail := range sliceutil.GroupBy(all, transfer.rail) {
+		onRail := q.recoveries(rail)
+		for newest := range rail[0].checks {
+			s, slow, recovered := spell{isLatest: newest == 0}, rail, 0.0
+			for age := newest; age < newest+maxChecks && len(slow) > 0 && !s.isLong; age++ {
+				slow = sliceutil.Filter(slow, func(x transfer) bool { return age < len(x.checks) && x.checks[age].Value < x.want })
+				recovered += max(onRail[age], anywhere[age]/float64(q.Rails))
+				lost, checks := inChecks(slow, newest, age), age+1-newest
+				if routesCollide {
+					lost = q.cutOff(lost, inChecks(rail, newest, age))
+				}
+				slowTests := checks * sliceutil.Count(lost, func(x transfer) bool { return !q.failed.hasEndOf(x.first) })
+				if byChance := recovered / float64(checks); float64(slowTests) > chanceFactor*byChance {
+					mayBeCollisions := routesCollide && float64(slowTests) <= chanceFactor*(byChance+collisionTests)
+					s.lost, s.isLong = lost, !mayBeCollisions && q.duration(lost, rail) > maxBurst
+				}
+			}
+			if s.lost != nil {
+				spells = append(spells, s)
+			}
+		}
+	}
+	return spells
+}
+
+// inChecks returns the transfers that have all checks from one age to another, with only those.
+func inChecks(all []transfer, newest, oldest int) (part []transfer) {
+	for _, x := range all {
+		if oldest < len(x.checks) {
+			x.checks = x.checks[newest : oldest+1]
+			part = append(part, x)
+		}
+	}
+	return part
+}
+
+// fastestWanted returns the GB/s that would have been no loss for any of the transfers.
+func fastestWanted(lost []transfer) (gbps float64) {
+	for _, x := range lost {
+		gbps = max(gbps, x.want)
+	}
+	return gbps
+}
+
+// cutOff returns the lost transfers whose ends are not connected through fast pairs of their rail, as those of a port or uplink.
+func (t *Table) cutOff(lost, rail []transfer) []transfer {
+	isLost, want, fast := map[indexPair]bool{}, fastestWanted(lost), make([][]edge, len(t.Nodes))
+	for _, x := range lost {
+		isLost[nodesOf(x.first)] = true
+	}
+	for _, x := range rail {
+		if a, b := x.first.A, x.first.B; x.best() >= want && !isLost[pairOf(a, b)] {
+			fast[a], fast[b] = append(fast[a], edge{to: b, weight: 1}), append(fast[b], edge{to: a, weight: 1})
+		}
+	}
+	part := newComponents(fast).of
+	return sliceutil.Filter(lost, func(x transfer) bool { return part[x.first.A] != part[x.first.B] })
+}
+
+// duration returns the time around a spell in which no test showed a transfer fast that was slow during it. A series may avoid an
+// uplink, so it shows only the end of a loss of all pairs, or of one that a single check has seen.
+func (t *Table) duration(lost, rail []transfer) (d time.Duration) {
+	from, to, want := lost[0].checks[0].Test, 0, fastestWanted(lost)
+	for _, x := range lost {
+		from, to = min(from, x.checks[len(x.checks)-1].Test), max(to, x.checks[0].Test)
+	}
+	all, wasFast := tally{}, map[int]bool{}
+	for _, x := range rail {
+		during := sliceutil.Filter(x.checks, func(s Sample) bool { return from <= s.Test && s.Test <= to })
+		slow := sliceutil.Count(during, func(s Sample) bool { return s.Value < x.want })
+		all = all.sum(tally{all: len(during), slow: slow})
+		for _, s := range x.checks {
+			wasFast[s.Test] = wasFast[s.Test] || slow > 0 && s.Value >= x.want
+		}
+	}
+	anyPairCounts := all.nearlyAllSlow() || len(lost[0].checks) == 1
+	isFast := func(s Sample) bool {
+		return wasFast[s.Test] || anyPairCounts && s.Rail == lost[0].rail() && s.Value >= want
+	}
+	for _, test := range testsOf(t.Long) {
+		switch n := test[0].Test; {
+		case from <= n && n <= to || !slices.ContainsFunc(test, isFast):
+			d += max(minTestTime, min(maxTestTime, t.began[n].Sub(t.began[n-1])))
+		case n > to:
+			return d
+		default:
+			d = 0
+		}
+	}
+	return d
+}
