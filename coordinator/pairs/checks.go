@@ -52,13 +52,13 @@ func (t *Table) transfers(levels []Level, except portSet) (all []transfer) {
 // routesCollide reports whether new connections have made slow transfers faster, or pairs were slow together in a usual test
 // without groups of nodes that explain it.
 func (q *inquiry) routesCollide(all []transfer, shared *Sharing) bool {
-	hasGained := func(x transfer) bool {
+	gains := sliceutil.Count(all, func(x transfer) bool {
 		return x.first.Value < x.level.Slow && straggler.PairBandwidth.Slow(x.first.Value, x.best())
-	}
+	})
 	slow := sliceutil.Filter(q.Bandwidth, func(s Sample) bool { return q.isSlow(s) && q.isOpen(s) })
 	byTest := sliceutil.GroupBy(slow, func(s Sample) [2]int { return [2]int{s.Test, s.Rail} })
 	wereSlowTogether := slices.ContainsFunc(byTest, func(onRail []Sample) bool { return len(onRail) >= minWitnesses })
-	return sliceutil.Count(all, hasGained) >= q.Rails || wereSlowTogether && shared.ReliableGroups(q.Nodes) == nil
+	return gains >= q.Rails || wereSlowTogether && shared.ReliableGroups(q.Nodes) == nil
 }
 
 // setLimits sets what each transfer must reach. Long tests can be a little slower for all.
@@ -156,7 +156,7 @@ func (t *Table) cutOff(lost, rail []transfer) []transfer {
 	}
 	for _, x := range rail {
 		if a, b := x.first.A, x.first.B; x.best() >= want && !isLost[pairOf(a, b)] {
-			fast[a], fast[b] = append(fast[a], edge{to: b, weight: 1}), append(fast[b], edge{to: a, weight: 1})
+			connect(fast, a, b, 1)
 		}
 	}
 	part := newComponents(fast).of

@@ -7,6 +7,10 @@ import (
 // edge connects two nodes that were measured together. A positive weight means fast, a negative one slow.
 type edge struct{ to, weight int }
 
+func connect(edges [][]edge, a, b, weight int) {
+	edges[a], edges[b] = append(edges[a], edge{b, weight}), append(edges[b], edge{a, weight})
+}
+
 // cluster returns a group for each node, so that as many edges as possible are fast within a group or slow between
 // groups (correlation clustering). It moves single nodes to their best group, then recurses with the groups as
 // nodes.
@@ -119,6 +123,23 @@ func countEdges(edges [][]edge) (n int) {
 		n += len(ts)
 	}
 	return n / 2
+}
+
+// numberGroups returns the group of each node, and the members of each group. Nodes with the same label form one, unless it is -1.
+func numberGroups(labels []int) (of []int, members [][]int) {
+	of, number := slices.Clone(labels), map[int]int{}
+	for n, label := range labels {
+		if label < 0 {
+			continue
+		}
+		if _, ok := number[label]; !ok {
+			number[label] = len(members)
+			members = append(members, nil)
+		}
+		of[n] = number[label]
+		members[of[n]] = append(members[of[n]], n)
+	}
+	return of, members
 }
 
 // components are the connected components of the graph of fast edges. The nodes of a component are in one group.

@@ -72,6 +72,15 @@ func (t *Table) bestOfUnits(tests []roundTest) []float64 {
 	return best
 }
 
+// mediansOfNodes returns, for each unit of the first node, the median GB/s of that unit on all nodes.
+func (t *Table) mediansOfNodes(ofUnits []float64) (medians []float64) {
+	nodes := slices.Collect(slices.Chunk(ofUnits, t.Rails*int(numSides)))
+	for u := range nodes[0] {
+		medians = append(medians, median(sliceutil.Map(nodes, func(units []float64) float64 { return units[u] })))
+	}
+	return medians
+}
+
 // minWitnesses is the least number of pairs that must be fast alone and slow together (our choice). A link that slows one pair
 // slows the pairs that share it, too.
 const minWitnesses = 2
@@ -134,18 +143,9 @@ func (c *contention) noisy() bool {
 // are not. Their pairs are no witnesses: the port explains them, and the rate of a faulty link varies.
 func (t *Table) slowPorts(tests []roundTest) map[int]bool {
 	tests = sliceutil.Filter(tests, func(x roundTest) bool { return x.direction == Both })
-	best := make([][]float64, t.Rails)
-	for rail := range best {
-		best[rail] = make([]float64, len(t.Nodes))
-	}
-	for _, x := range tests {
-		for _, s := range x.samples {
-			of := best[s.Rail]
-			of[s.A], of[s.B] = max(of[s.A], s.Value), max(of[s.B], s.Value)
-		}
-	}
-	typical := sliceutil.Map(best, median)
-	isSlow := func(node, rail int) bool { return best[rail][node] < healthyShare*typical[rail] }
+	best := t.bestOfUnits(tests)
+	typical := t.mediansOfNodes(best)
+	isSlow := func(node, rail int) bool { return best[t.unit(node, rail, duplex)] < healthyShare*typical[t.unit(0, rail, duplex)] }
 	slow, fastPartner := map[int]bool{}, map[int]int{}
 	note := func(node, partner, rail int) {
 		if u := t.unit(node, rail, duplex); isSlow(node, rail) && !isSlow(partner, rail) {

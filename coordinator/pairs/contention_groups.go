@@ -28,11 +28,7 @@ func (g *grouping) fairShare(group, rail int) float64 {
 // locate returns the first grouping that explains the contention: the known leaves, two groups, or many. It returns
 // nil if none does.
 func (c *contention) locate() *grouping {
-	if leaves := leavesOf(c.t.Leaf); len(leaves) > 1 {
-		of := make([]int, len(c.t.Nodes))
-		for n := range of {
-			of[n] = slices.Index(leaves, c.t.Leaf[n])
-		}
+	if of, leaves := c.t.leafNumbers(); leaves > 1 {
 		if g := c.fit(of); g != nil {
 			g.leaves, g.reliable = true, true
 			return g
@@ -58,16 +54,12 @@ func (c *contention) showsGroup(n int) bool {
 // group only if the uplinks were full at the time, so it counts only in the tests with most contention.
 func (c *contention) edges() [][]edge {
 	edges := make([][]edge, len(c.t.Nodes))
-	add := func(s Sample, weight int) {
-		edges[s.A] = append(edges[s.A], edge{s.B, weight})
-		edges[s.B] = append(edges[s.B], edge{s.A, weight})
-	}
 	slow := make([]int, len(c.tests))
 	for i, x := range c.tests {
 		for _, s := range x.samples {
 			if s.Rail == c.rail && x.pairs > 1 && c.contended(s) {
 				slow[i]++
-				add(s, -certain)
+				connect(edges, s.A, s.B, -certain)
 			}
 		}
 	}
@@ -78,7 +70,7 @@ func (c *contention) edges() [][]edge {
 		}
 		for _, s := range x.samples {
 			if s.Rail == c.rail && c.fast(s) {
-				add(s, 1)
+				connect(edges, s.A, s.B, 1)
 			}
 		}
 	}
@@ -298,20 +290,9 @@ func (c *contention) links(g *grouping, s Sample) [2]int {
 // fit returns the grouping with the capacities of its uplinks, or nil if full uplinks do not explain the contention.
 // of holds an arbitrary number for the group of each node, or -1.
 func (c *contention) fit(of []int) *grouping {
-	g := &grouping{of: slices.Repeat([]int{-1}, len(of))}
-	number, placed := map[int]int{}, 0
-	for n, label := range of {
-		if label < 0 {
-			continue
-		}
-		if _, ok := number[label]; !ok {
-			number[label] = len(g.members)
-			g.members = append(g.members, nil)
-		}
-		g.of[n] = number[label]
-		g.members[g.of[n]] = append(g.members[g.of[n]], n)
-		placed++
-	}
+	g := &grouping{}
+	g.of, g.members = numberGroups(of)
+	placed := len(slices.Concat(g.members...))
 	if len(g.members) < 2 || float64(placed) < groupQuorum*float64(len(of)) {
 		return nil
 	}

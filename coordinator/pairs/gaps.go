@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
@@ -112,12 +113,8 @@ func (l *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 	case slow < 2*minGapPairs:
 		cu.Confidence = record.ConfidenceMedium
 	}
-	if p.rail >= 0 {
-		cu.Rails = []int{p.rail}
-	}
 	l.proposeGapProbes(gaps)
-	l.downgradeIfByDesign(&cu)
-	l.flag(cu, nil)
+	l.flagUplinkOf(p, cu)
 }
 
 // gapBandwidth returns the GB/s of the slow routes across gaps. If they were faster alone, they shared the link in
@@ -139,12 +136,16 @@ func gapBandwidth(gaps []*gap) (gbps float64, shared bool) {
 	return median(all), false
 }
 
-// downgradeIfByDesign makes a gap between GPUs inconclusive, unless their board is known to connect them all. CPU
+// flagUplinkOf flags a gap of p. One between GPUs is inconclusive, unless their board is known to connect them all. CPU
 // sockets, PCIe switches and NVLink bridges cause such gaps in healthy machines.
-func (l *locator) downgradeIfByDesign(cu *Culprit) {
+func (l *locator) flagUplinkOf(p *partition, cu Culprit) {
+	if p.rail >= 0 {
+		cu.Rails = []int{p.rail}
+	}
 	if l.t.GPUs && l.t.Limit.GBps == 0 {
 		cu.downgrade("this is normal across CPU sockets, PCIe switches or NVLink bridges, but a fault if NVSwitches connect all GPUs")
 	}
+	l.flag(cu, nil)
 }
 
 // proposeGapProbes proposes to measure some routes across each gap again, alone. If the routes of a small gap share
@@ -185,12 +186,8 @@ func (l *locator) flagAllGaps(p *partition) {
 	if l.lv.Absolute > 0 && gbps < l.lv.Absolute {
 		cu.Verdict, cu.Confidence = record.Fail, record.ConfidenceHigh
 	}
-	if p.rail >= 0 {
-		cu.Rails = []int{p.rail}
-	}
 	l.proposeGapProbes(p.gaps[:1])
-	l.downgradeIfByDesign(&cu)
-	l.flag(cu, nil)
+	l.flagUplinkOf(p, cu)
 }
 
 // denseShare is the fraction of all pairs that must be measured for groups to be evident without further rounds (our choice).
@@ -269,10 +266,7 @@ func (l *locator) possibleLoneMember(n int) (us []int) {
 		if p.group[n] >= 0 {
 			continue
 		}
-		var between []float64
-		for _, g := range p.gaps {
-			between = append(between, g.values...)
-		}
+		between := slices.Concat(sliceutil.Map(p.gaps, func(g *gap) []float64 { return g.values })...)
 		for _, u := range l.unexplained(bad, suspect) {
 			if m, r, _ := l.t.splitUnit(u); m == n && (p.rail < 0 || p.rail == r) {
 				us = append(us, u)

@@ -22,13 +22,9 @@ type switchPorts struct {
 // rail of all nodes (a rail-optimized fabric has a switch per rail), all rails of a named leaf, and one rail of a
 // named leaf.
 func (l *locator) flagLeaves() {
-	byLeaf := map[string][]int{}
-	var all []int
-	for n := range l.t.Nodes {
-		all = append(all, n)
-		if leaf := l.t.leaf(n); leaf != "" {
-			byLeaf[leaf] = append(byLeaf[leaf], n)
-		}
+	byLeaf, all := l.t.nodesByLeaf(), make([]int, len(l.t.Nodes))
+	for n := range all {
+		all[n] = n
 	}
 	var groups []switchPorts
 	var rails []int
@@ -38,7 +34,7 @@ func (l *locator) flagLeaves() {
 			groups = append(groups, switchPorts{"", []int{r}, all})
 		}
 	}
-	names := slices.Sorted(maps.Keys(byLeaf))
+	names := leavesOf(l.t.Leaf)
 	for _, leaf := range names {
 		groups = append(groups, switchPorts{leaf, rails, byLeaf[leaf]})
 	}
@@ -250,16 +246,9 @@ func (l *locator) flagUplinks(routes, slow []*route) []*route {
 func (l *locator) leafMembers(named []string) string {
 	var parts []string
 	for _, leaf := range leavesOf(l.t.Leaf) {
-		if !slices.Contains(named, leaf) || len(parts) == maxListedLeaves {
-			continue
+		if slices.Contains(named, leaf) && len(parts) < maxListedLeaves {
+			parts = append(parts, leaf+": "+textfmt.Hostlist(namesOf(l.t.Nodes, l.t.nodesByLeaf()[leaf])))
 		}
-		var nodes []string
-		for n, of := range l.t.Leaf {
-			if of == leaf {
-				nodes = append(nodes, l.t.Nodes[n])
-			}
-		}
-		parts = append(parts, leaf+": "+textfmt.Hostlist(nodes))
 	}
 	return strings.Join(parts, "; ")
 }
@@ -272,6 +261,23 @@ func leavesOf(sides []string) []string {
 	out := slices.DeleteFunc(slices.Clone(sides), func(s string) bool { return s == "" })
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+// leafNumbers returns the index of each node's leaf in leavesOf, or -1, and the number of leaves.
+func (t *Table) leafNumbers() (of []int, count int) {
+	leaves := leavesOf(t.Leaf)
+	for n := range t.Nodes {
+		of = append(of, slices.Index(leaves, t.leaf(n)))
+	}
+	return of, len(leaves)
+}
+
+func (t *Table) nodesByLeaf() map[string][]int {
+	nodes := map[string][]int{}
+	for n, leaf := range t.Leaf {
+		nodes[leaf] = append(nodes[leaf], n)
+	}
+	return nodes
 }
 
 // nodeGroups returns each node's leaf. If the leaves are unknown, it two-colors the graph of slow routes, and names
@@ -310,10 +316,7 @@ func (l *locator) nodeGroups(slow []*route) []string {
 				}
 			}
 		}
-		links := 0
-		for _, n := range members[1] {
-			links += len(next[n])
-		}
+		links := sliceutil.Sum(sliceutil.Map(members[1], func(n int) int { return len(next[n]) }))
 		if len(members[1]) < 2 || len(members[2]) < 2 || links < len(members[1])+len(members[2]) {
 			continue // the paths of one node, or a chance chain, rather than a link between groups
 		}

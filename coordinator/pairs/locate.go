@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
@@ -162,14 +163,9 @@ func (l *locator) consistent() bool {
 			continue
 		}
 		flagged++
-		var fast, all int
-		for _, m := range l.observed[u] {
-			if l.state[m.partner] == good && !m.alone {
-				all++
-				fast += stats.Bit(m.value >= l.slow())
-			}
-		}
-		erratic += stats.Bit(isOften(fast, all))
+		together := sliceutil.Filter(l.withGoodPartners([]int{u}), func(m observation) bool { return !m.alone })
+		fast := sliceutil.Count(together, func(m observation) bool { return m.value >= l.slow() })
+		erratic += stats.Bit(isOften(fast, len(together)))
 	}
 	return !isMost(erratic, flagged)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 
@@ -121,7 +122,7 @@ func (l *locator) findPartitionBy(rail int, slower bool) *partition {
 			w = -1
 			slow++
 		}
-		edges[a], edges[b] = append(edges[a], edge{b, w}), append(edges[b], edge{a, w})
+		connect(edges, a, b, w)
 	}
 	if slow < minGapPairs {
 		return nil
@@ -148,10 +149,7 @@ func (l *locator) findPartitionBy(rail int, slower bool) *partition {
 	if len(p.gaps) == 0 {
 		return nil
 	}
-	lost := 0
-	for _, g := range p.group {
-		lost += stats.Bit(g == unassigned)
-	}
+	lost := sliceutil.Count(p.group, func(g int) bool { return g == unassigned })
 	if k := len(p.members); k > 2 && (lost > 0 || len(p.gaps) < k*(k-1)/2) || float64(lost) > maxUngroupedShare*float64(len(p.group)) {
 		p.uncertain = true
 	} else if lost > 0 {
@@ -247,19 +245,12 @@ func (p *partition) adoptUngrouped(edges [][]edge) {
 // partitionByLeaf builds the partition from the known leaves, if they form three or more groups that are slow with
 // each other. Leaves that are fast with each other form one group.
 func (l *locator) partitionByLeaf(edges [][]edge, rail int) *partition {
-	leaves := leavesOf(l.t.Leaf)
-	if len(leaves) < 3 {
+	of, leaves := l.t.leafNumbers()
+	if leaves < 3 {
 		return nil
 	}
-	of := make([]int, len(l.t.Nodes))
-	for n := range of {
-		of[n] = -1
-		if leaf := l.t.leaf(n); leaf != "" {
-			of[n], _ = slices.BinarySearch(leaves, leaf)
-		}
-	}
 	weight := map[indexPair]int{}
-	inside := make([]tally, len(leaves))
+	inside := make([]tally, leaves)
 	for n, ts := range edges {
 		for _, t := range ts {
 			switch a, b := of[n], of[t.to]; {
@@ -271,35 +262,18 @@ func (l *locator) partitionByLeaf(edges [][]edge, rail int) *partition {
 			}
 		}
 	}
-	group := make([]int, len(leaves))
-	for leaf := range group {
-		group[leaf] = leaf
-	}
+	amongLeaves := make([][]edge, leaves)
 	for k, w := range weight {
-		if from, to := group[k.b], group[k.a]; w > 0 && from != to {
-			for leaf, g := range group {
-				if g == from {
-					group[leaf] = to
-				}
-			}
-		}
+		connect(amongLeaves, k.a, k.b, w)
 	}
-	p := &partition{rail: rail, group: make([]int, len(of)), gapByGroups: map[indexPair]*gap{}, fromLeaves: true}
-	name := map[int]int{}
+	group, labels := newComponents(amongLeaves).of, slices.Repeat([]int{-1}, len(of))
 	for n, leaf := range of {
-		p.group[n] = -1
-		if leaf < 0 || inside[leaf].fast() == 0 && inside[leaf].slow >= 2*minGapPairs { // slow internally too: the leaf itself is slow
-			continue
+		if leaf >= 0 && (inside[leaf].fast() > 0 || inside[leaf].slow < 2*minGapPairs) { // otherwise the leaf itself is slow
+			labels[n] = group[leaf]
 		}
-		g, ok := name[group[leaf]]
-		if !ok {
-			g = len(p.members)
-			name[group[leaf]] = g
-			p.members = append(p.members, nil)
-		}
-		p.group[n] = g
-		p.members[g] = append(p.members[g], n)
 	}
+	p := &partition{rail: rail, gapByGroups: map[indexPair]*gap{}, fromLeaves: true}
+	p.group, p.members = numberGroups(labels)
 	var among tally
 	for _, in := range inside {
 		among = among.sum(in)

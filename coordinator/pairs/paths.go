@@ -125,9 +125,7 @@ func (l *locator) flagPath(p indexPair, slow []*route) bool {
 		vs = append(vs, r.value())
 		alone = max(alone, r.timesAlone)
 		clearlySlow = clearlySlow || l.singlePairEvidence().Slow(r.value(), l.lv.Typical)
-		if l.t.Rails > 1 && !slices.Contains(cu.Rails, r.rail) {
-			cu.Rails = append(cu.Rails, r.rail)
-		}
+		cu.Rails = l.t.railsOf(append(cu.Rails, r.rail)...)
 		p := l.t.probe(r.a, r.b, r.rail, l.lv.Direction)
 		p.repeat = r.timesAlone > 0 && r.timesAlone < confirmations
 		cu.Try = append(cu.Try, p)
@@ -215,14 +213,11 @@ func (l *locator) flagPartlySlowPorts(routes, slow []*route) []*route {
 			}
 			slow = rest
 			cu := Culprit{Kind: l.t.portKind(), Nodes: []string{l.t.Nodes[n]}, Verdict: record.Warn, Confidence: record.ConfidenceLow,
-				GBps: median(vs), Try: try, Why: []string{
+				Rails: l.t.railsOf(rail), GBps: median(vs), Try: try, Why: []string{
 					fmt.Sprintf("slow (%s, typical %s) with %d of %d partners and fast with the rest: "+
 						"a bad route, one link of a bundle, or an intermittent fault",
 						formatGBps(median(vs)), formatGBps(l.lv.Typical), len(bad[p]), len(measured[p])),
 				}}
-			if l.t.Rails > 1 {
-				cu.Rails = []int{rail}
-			}
 			l.flag(cu, nil)
 		}
 	}

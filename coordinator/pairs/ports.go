@@ -42,11 +42,7 @@ func (l *locator) flagPorts() {
 				continue
 			}
 			us := l.withOtherSide(slow[r])
-			rails := []int{r}
-			if l.t.Rails == 1 {
-				rails = nil
-			}
-			l.flag(l.portCulprit(l.t.portKind(), n, rails, l.sideOf(us), us), us)
+			l.flag(l.portCulprit(l.t.portKind(), n, l.t.railsOf(r), l.sideOf(us), us), us)
 		}
 	}
 }
@@ -125,26 +121,17 @@ func (l *locator) hasOneWaySamples() bool {
 
 // withGoodPartners returns the observations of the units with good partners. These are the evidence against the
 // units.
-func (l *locator) withGoodPartners(us []int) (ms []observation) {
-	for _, u := range us {
-		for _, m := range l.observed[u] {
-			if l.state[m.partner] == good {
-				ms = append(ms, m)
-			}
-		}
-	}
-	return ms
+func (l *locator) withGoodPartners(us []int) []observation {
+	return sliceutil.Filter(l.observationsOf(us), func(m observation) bool { return l.state[m.partner] == good })
+}
+
+func (l *locator) observationsOf(us []int) []observation {
+	return slices.Concat(sliceutil.Map(us, func(u int) []observation { return l.observed[u] })...)
 }
 
 // medianOf returns the median bandwidth of the units.
 func (l *locator) medianOf(us []int) float64 {
-	var vs []float64
-	for _, u := range us {
-		for _, m := range l.observed[u] {
-			vs = append(vs, m.value)
-		}
-	}
-	return median(vs)
+	return median(sliceutil.Map(l.observationsOf(us), func(m observation) float64 { return m.value }))
 }
 
 // portCulprit builds the culprit for slow ports of a node, with the evidence: how slow they are, with how many good
@@ -253,11 +240,8 @@ func (l *locator) flagUndecided() {
 			}
 		}
 		us := slices.Sorted(maps.Keys(in))
-		if !slices.ContainsFunc(us, func(u int) bool {
-			return slices.ContainsFunc(l.observed[u], func(m observation) bool {
-				return l.state[m.partner] != bad && !l.byLeafSwitch[int(m.partner)]
-			})
-		}) { // faults of its partners explain all its samples
+		hasFaultyPartner := func(m observation) bool { return l.state[m.partner] == bad || l.byLeafSwitch[int(m.partner)] }
+		if sliceutil.All(l.observationsOf(us), hasFaultyPartner) {
 			for _, u := range us {
 				l.explained[u] = true
 			}
@@ -267,12 +251,9 @@ func (l *locator) flagUndecided() {
 		cu := Culprit{Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceLow, GBps: l.medianOf(us)}
 		ns := l.nodesOf(us)
 		cu.Nodes = namesOf(l.t.Nodes, ns)
-		if l.t.Rails > 1 {
-			for _, u := range us {
-				if _, r, _ := l.t.splitUnit(u); !slices.Contains(cu.Rails, r) {
-					cu.Rails = append(cu.Rails, r)
-				}
-			}
+		for _, u := range us {
+			_, r, _ := l.t.splitUnit(u)
+			cu.Rails = l.t.railsOf(append(cu.Rails, r)...)
 		}
 		why := "slow together, and neither was tested with a known good partner: the cause is one of them, both, or their path"
 		if len(ends) > 0 {

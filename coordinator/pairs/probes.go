@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/stats"
+	"busbw/reports/sliceutil"
 )
 
 // Probe is a proposed measurement.
@@ -52,31 +52,30 @@ func (l *locator) proposeConfirmations() {
 		}
 		n, r, s := l.t.splitUnit(u)
 		partner := -1
-		for _, m := range l.observed[u] {
-			if l.state[m.partner] == good {
-				if p, _, _ := l.t.splitUnit(int(m.partner)); partner < 0 || p < partner {
-					partner = p
-				}
+		for _, m := range l.withGoodPartners([]int{u}) {
+			if p, _, _ := l.t.splitUnit(int(m.partner)); partner < 0 || p < partner {
+				partner = p
 			}
 		}
 		if partner < 0 {
 			continue
 		}
-		l.propose(n, partner, r, s)
+		l.report.Next = append(l.report.Next, l.probeOfSide(n, partner, r, s))
 		for o := range l.t.Nodes {
 			if o != n && o != partner && l.state[l.t.unit(o, r, s)] == good && l.gap(o, partner, r) == nil {
-				l.propose(o, partner, r, s) // the control
+				l.report.Next = append(l.report.Next, l.probeOfSide(o, partner, r, s)) // the control
 				break
 			}
 		}
 	}
 }
 
-func (l *locator) propose(node, partner, rail int, s side) {
+// probeOfSide returns the measurement of one side of a node's port with a partner.
+func (l *locator) probeOfSide(node, partner, rail int, s side) Probe {
 	if s == receives {
 		node, partner = partner, node
 	}
-	l.report.Next = append(l.report.Next, l.t.probe(node, partner, rail, l.lv.Direction))
+	return l.t.probe(node, partner, rail, l.lv.Direction)
 }
 
 // dedupProbes collects the culprits' probes in r.Next, and removes duplicates and those that have already run.
@@ -124,10 +123,7 @@ func (l *locator) probesWithNewPartners(us []int) (try []Probe) {
 			}) {
 				continue
 			}
-			slow := 0
-			for _, m := range l.observed[v] {
-				slow += stats.Bit(m.value < l.slow())
-			}
+			slow := sliceutil.Count(l.observed[v], func(m observation) bool { return m.value < l.slow() })
 			if used[p] {
 				slow += 1 << 20 // prefer an unused partner, so that the probes can run at once
 			}
@@ -139,11 +135,7 @@ func (l *locator) probesWithNewPartners(us []int) (try []Probe) {
 			continue
 		}
 		used[best] = true
-		a, b := n, best
-		if s == receives {
-			a, b = best, n
-		}
-		try = append(try, l.t.probe(a, b, r, l.lv.Direction))
+		try = append(try, l.probeOfSide(n, best, r, s))
 	}
 	return try
 }
@@ -173,7 +165,7 @@ func (l *locator) proposeWithinLeaves() {
 				for r := range l.t.Rails {
 					for _, s := range sidesOf(l.lv.Direction) {
 						if l.state[l.t.unit(n, r, s)] == unmeasured && (p.rail < 0 || p.rail == r) && len(ns) > 1 {
-							l.propose(n, ns[(i+1)%len(ns)], r, s)
+							l.report.Next = append(l.report.Next, l.probeOfSide(n, ns[(i+1)%len(ns)], r, s))
 						}
 					}
 				}

@@ -324,6 +324,14 @@ func formatInts(v []int) string {
 // CorrectData is the Want of a finding about a run that failed validation.
 const CorrectData = "correct data"
 
+// railsOf returns Culprit.Rails for a part on the given rails, which may repeat.
+func (t *Table) railsOf(rails ...int) []int {
+	if t.Rails == 1 {
+		return nil
+	}
+	return sliceutil.Distinct(rails)
+}
+
 // namesOf returns the names of the nodes with the given indexes.
 func namesOf(names []string, nodes []int) []string {
 	return sliceutil.Map(nodes, func(n int) string { return names[n] })

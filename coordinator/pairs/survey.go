@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
@@ -136,15 +137,8 @@ func (s *survey) measureWitnesses(l Limits) error {
 }
 
 // nodePairs returns the pairs of nodes that ran in the test.
-func (x *roundTest) nodePairs() (round [][2]int) {
-	busy := map[int]bool{}
-	for _, s := range x.samples {
-		if !busy[s.A] {
-			busy[s.A] = true
-			round = append(round, [2]int{s.A, s.B})
-		}
-	}
-	return round
+func (x *roundTest) nodePairs() [][2]int {
+	return sliceutil.Distinct(sliceutil.Map(x.samples, func(s Sample) [2]int { return [2]int{s.A, s.B} }))
 }
 
 // measurePorts measures without contention until each port was fast once, or slow with two fast partners.

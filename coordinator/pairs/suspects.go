@@ -118,15 +118,9 @@ func (s *screen) slowerThanIn(tests [][]Sample, others ...[]Sample) [][]Sample {
 // fullRates returns the best bandwidth of each unit, but no more than is typical of its rail: one test may have been too fast.
 func (t *Table) fullRates() []float64 {
 	best := t.bestOfUnits(sliceutil.Map(t.bandwidths(), func(samples []Sample) roundTest { return roundTest{samples: samples} }))
-	for first, perNode := 0, t.Rails*int(numSides); first < perNode; first++ {
-		var alike []float64
-		for u := first; u < len(best); u += perNode {
-			alike = append(alike, best[u])
-		}
-		typical := median(alike)
-		for u := first; u < len(best); u += perNode {
-			best[u] = min(best[u], typical)
-		}
+	typical := t.mediansOfNodes(best)
+	for u := range best {
+		best[u] = min(best[u], typical[u%len(typical)])
 	}
 	return best
 }

@@ -10,6 +10,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -51,21 +52,11 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	b.WriteByte('\n')
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
-		word := "FAIL"
-		switch c.Verdict {
-		case record.Warn:
-			word = "WARN"
-		case record.Unknown:
-			word = "UNKNOWN"
-		}
-		if color {
-			word = colorize(word, c.Verdict == record.Fail)
-		}
 		who := c.Subject()
 		if c.Kind != All {
 			who = c.What() + ": " + who
 		}
-		fmt.Fprintf(&b, "%s  %s: %s, expected %s (confidence: %s)\n", word, who, c.got(), c.want(), c.Confidence)
+		fmt.Fprintf(&b, "%s  %s: %s, expected %s (confidence: %s)\n", verdictWord(c.Verdict, color), who, c.got(), c.want(), c.Confidence)
 		for _, why := range c.Why {
 			fmt.Fprintf(&b, "      %s\n", why)
 		}
@@ -117,11 +108,7 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 
 // writeFinding writes a finding about the fabric in the layout of a culprit.
 func writeFinding(b *strings.Builder, f record.Finding, color bool) {
-	word := strings.ToUpper(string(f.Verdict))
-	if color && f.Verdict != record.Pass {
-		word = colorize(word, f.Verdict == record.Fail)
-	}
-	fmt.Fprintf(b, "%s  %s: %s", word, f.Subject, f.Got)
+	fmt.Fprintf(b, "%s  %s: %s", verdictWord(f.Verdict, color), f.Subject, f.Got)
 	if f.Want != "" {
 		fmt.Fprintf(b, ", expected %s", f.Want)
 	}
@@ -137,18 +124,32 @@ func writeFinding(b *strings.Builder, f record.Finding, color bool) {
 // PageTables returns the bandwidths of each direction for the HTML report.
 func (t *Table) PageTables() (out []conclusion.PairTable) {
 	for _, w := range directions() {
-		p := conclusion.PairTable{Title: t.Title, Nodes: t.Nodes, Both: w == Both, Undirected: t.Undirected, GBps: map[[3]int]float64{}}
-		for _, r := range t.routes(w) {
-			p.GBps[[3]int{r.a, r.b, r.rail}] = r.value()
-			if w == Both {
-				p.GBps[[3]int{r.b, r.a, r.rail}] = r.value()
-			}
-		}
+		p := conclusion.PairTable{Title: t.Title, Nodes: t.Nodes, Both: w == Both, Undirected: t.Undirected, GBps: cellsOf(t.routes(w), w)}
 		if len(p.GBps) > 0 {
 			out = append(out, p)
 		}
 	}
 	return out
+}
+
+// cellsOf returns the GB/s by row, column and rail.
+func cellsOf(routes []route, w Direction) map[[3]int]float64 {
+	cells := map[[3]int]float64{}
+	for _, r := range routes {
+		cells[[3]int{r.a, r.b, r.rail}] = r.value()
+		if w == Both {
+			cells[[3]int{r.b, r.a, r.rail}] = r.value()
+		}
+	}
+	return cells
+}
+
+func verdictWord(v record.Verdict, color bool) string {
+	word := strings.ToUpper(string(v))
+	if color && v != record.Pass {
+		return colorize(word, v == record.Fail)
+	}
+	return word
 }
 
 func colorize(s string, fail bool) string {
@@ -167,18 +168,8 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 		}
 		return
 	}
-	cells := map[indexPair]float64{}
-	again := false
-	for _, r := range t.routes(lv.Direction) {
-		if r.rail != rail {
-			continue
-		}
-		cells[indexPair{r.a, r.b}] = r.value()
-		if lv.Direction == Both {
-			cells[indexPair{r.b, r.a}] = r.value()
-		}
-		again = again || r.timesAlone > 0 && r.concurrent > 0
-	}
+	routes := sliceutil.Filter(t.routes(lv.Direction), func(r route) bool { return r.rail == rail })
+	cells := cellsOf(routes, lv.Direction)
 	if len(cells) == 0 {
 		return
 	}
@@ -190,7 +181,7 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 	if lv.Direction == OneWay {
 		b.WriteString(" (row sends to column)")
 	}
-	if again {
+	if slices.ContainsFunc(routes, func(r route) bool { return r.timesAlone > 0 && r.concurrent > 0 }) {
 		b.WriteString(", best of repeated measurements")
 	}
 	if t.uncontended {
@@ -214,7 +205,7 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 		for i, name := range t.Nodes {
 			b.WriteString("\n" + pad(name))
 			for j := range t.Nodes {
-				v, ok := cells[indexPair{i, j}]
+				v, ok := cells[[3]int{i, j, rail}]
 				text := "—"
 				if i == j {
 					text = ""
@@ -236,7 +227,7 @@ func (t *Table) writeMatrix(b *strings.Builder, lv Level, rail int, color bool) 
 		for i, name := range t.Nodes {
 			b.WriteString("\n" + pad(name) + " ")
 			for j := range t.Nodes {
-				v, ok := cells[indexPair{i, j}]
+				v, ok := cells[[3]int{i, j, rail}]
 				m := heatSymbol(v, ok, lv)
 				if color && ok && v < lv.Slow {
 					m = colorize(m, v < 0.8*lv.Typical)

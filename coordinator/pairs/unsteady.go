@@ -178,11 +178,7 @@ func (q *inquiry) judgeUntried(stillSlow portSet) {
 }
 
 func (t *Table) culpritAt(p port) Culprit {
-	c := Culprit{Kind: Port, Nodes: []string{t.Nodes[p.node]}, Confidence: record.ConfidenceMedium}
-	if t.Rails > 1 {
-		c.Rails = []int{p.rail}
-	}
-	return c
+	return Culprit{Kind: Port, Nodes: []string{t.Nodes[p.node]}, Rails: t.railsOf(p.rail), Confidence: record.ConfidenceMedium}
 }
 
 // flagSigns flags a port for its slow tests outside a trial.
