@@ -82,8 +82,8 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 				port = " " + name
 			}
 		}
-		if c.Decide == pairs.SharedSlowdownRemedy {
-			who, what = "several pairs", " became slower in the long rounds, and ran at "+textfmt.PreciseRate(c.GBps)+" GB/s"
+		if c.IsSharedLoss() {
+			who, port, what = c.Subject(), "", " became slower in the long rounds, and ran at "+textfmt.PreciseRate(c.GBps)+" GB/s"
 		} else if c.Decide != "" {
 			who, what = "unknown", ": either some nodes are slow, or the paths between groups of nodes are"
 		}

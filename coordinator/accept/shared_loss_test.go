@@ -9,8 +9,10 @@ import (
 
 func TestASharedLossIsDescribedWithItsRate(t *testing.T) {
 	in := Input{Pairs: &pairs.Report{}}
-	loss := pairs.Culprit{Kind: pairs.Undecided, Nodes: []string{"a", "b", "c"}, GBps: 24.5, Decide: pairs.SharedSlowdownRemedy}
-	if _, _, what := in.describeCulprit(&loss); !strings.Contains(what, "became slower") || !strings.Contains(what, "24.50 GB/s") {
-		t.Error(what)
+	loss := pairs.Culprit{Kind: pairs.Undecided, GBps: 24.5, Decide: pairs.SharedSlowdownRemedy}
+	loss.Nodes, loss.Rails = []string{"n1", "n2", "n3"}, []int{2}
+	who, _, what := in.describeCulprit(&loss)
+	if who != "pairs of n1, n2, n3 rail 2" || !strings.Contains(what, "became slower") || !strings.Contains(what, "24.50 GB/s") {
+		t.Error(who, what)
 	}
 }

@@ -13,6 +13,9 @@ import (
 const SharedSlowdownRemedy = "rule out other traffic on the network; " +
 	"watch the ports' pause and error counters and their temperatures under load"
 
+// IsSharedLoss reports whether c is some pairs that became slower, and that no one node explains.
+func (c *Culprit) IsSharedLoss() bool { return c.Decide == SharedSlowdownRemedy }
+
 // flagLasting keeps the nodes of a loss of over maxBurst from passing, and asks for more checks while a loss may last.
 func (q *inquiry) flagLasting(r *Report, spells []spell, all []transfer) {
 	long := sliceutil.Filter(spells, func(s spell) bool { return s.isLong })

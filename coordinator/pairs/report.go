@@ -160,7 +160,9 @@ func (c *Culprit) Subject() string {
 		}
 	case Undecided:
 		s = strings.Join(c.Nodes, " or ")
-		if c.Decide != "" {
+		if c.IsSharedLoss() {
+			s = "pairs of " + textfmt.Hostlist(c.Nodes)
+		} else if c.Decide != "" {
 			s = "groups of nodes, or slow nodes"
 		}
 	}
