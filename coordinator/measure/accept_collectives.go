@@ -108,7 +108,7 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 		}
 	}
 	if len(errs) == 0 {
-		why := fmt.Sprintf("collectives need two nodes of the same type that have not failed, found %d", len(alike))
+		why := fmt.Sprintf("collectives need two nodes of the same type that neither failed nor are suspected, found %d", len(alike))
 		if len(alike) >= 2 {
 			why = "collectives need two nodes that can run " + a.requiredPath(alike[0]).String()
 		}

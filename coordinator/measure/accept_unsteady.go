@@ -38,7 +38,7 @@ func hasRecovered(before, after []accept.Block) bool {
 func (a *acceptRun) withoutSuspects(members []cluster.Member) []cluster.Member {
 	steady := sliceutil.Filter(members, func(m cluster.Member) bool { return !a.input.Pairs.HoldsBack(m.Host) })
 	if n := len(members) - len(steady); n > 0 {
-		fmt.Fprintf(a.Errs, "collectives: excluding %s with a suspect port\n", textfmt.Count(n, "node"))
+		fmt.Fprintf(a.Errs, "collectives: excluding %s that the pair tests suspect\n", textfmt.Count(n, "node"))
 	}
 	return steady
 }

@@ -137,7 +137,9 @@ func unsteadyBesideSlowPort(a *siteAcceptance) {
 func uplinksInLongRounds(minSeconds, maxSeconds float64) func(*siteAcceptance) {
 	return func(a *siteAcceptance) {
 		r := rand.New(rand.NewPCG(a.Seed, 1))
-		between := func(low, high float64) time.Duration { return time.Duration((low + (high-low)*r.Float64()) * float64(time.Second)) }
+		between := func(low, high float64) time.Duration {
+			return time.Duration((low + (high-low)*r.Float64()) * float64(time.Second))
+		}
 		f := a.AddFault(simcluster.SlowUplinks)
 		f.Share, f.From = 0.2+0.2*r.Float64(), between(115, 200)
 		f.Until = f.From + between(minSeconds, maxSeconds)
@@ -250,5 +252,23 @@ func TestFirstRandomDeliveries(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// The ports of a small leaf lag, and on NCCL its nodes may meet only partners behind the uplink.
+func TestUplinkThatBecomesSlowBlamesNoNode(t *testing.T) {
+	fabrics := []simcluster.Fabric{simcluster.Oversubscribed, simcluster.NonBlocking, simcluster.ECMP}
+	for _, seed := range skiptest.First(1, []uint64{0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11}) {
+		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
+			nodes := []int{6, 7, 11, 7}[seed/3]
+			a := newSiteAcceptance(t, seed, nodes, []int{1, 1, 2, simcluster.HGXPorts}[seed/3], fabrics[seed%3])
+			a.opts.LongRounds, a.LeafNodes = pairs.MinLongRounds, 4 // a node that is alone on its leaf cannot be told from its uplink
+			a.Faults = []simcluster.Fault{{Kind: simcluster.SlowUplinks, Node: nodes - 1, Share: 0.2, From: 170 * time.Second}}
+			got := a.run(t)
+			screen := screenOf(t, got.Report)
+			if got.OK() || strings.Contains(statusLetters(got.Report), "f") || strings.Contains(screen, "swap the cable") {
+				t.Error(screen)
+			}
+		})
 	}
 }

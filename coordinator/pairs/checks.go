@@ -32,6 +32,11 @@ func (x transfer) rail() int { return x.first.Rail }
 
 func (x transfer) best() float64 { return slices.Max(valuesOf(x.checks)) }
 
+// hasGained reports whether new connections have made a slow transfer faster.
+func (x transfer) hasGained() bool {
+	return x.first.Value < x.level.Slow && straggler.PairBandwidth.Slow(x.first.Value, x.best())
+}
+
 // transfers returns what the checks have measured, except the pairs of the given ports. It leaves want open.
 func (t *Table) transfers(levels []Level, except portSet) (all []transfer) {
 	first := map[[2]int]Sample{}
@@ -49,16 +54,15 @@ func (t *Table) transfers(levels []Level, except portSet) (all []transfer) {
 	return all
 }
 
-// routesCollide reports whether new connections have made slow transfers faster, or pairs were slow together in a usual test
-// without groups of nodes that explain it.
-func (q *inquiry) routesCollide(all []transfer, shared *Sharing) bool {
-	gains := sliceutil.Count(all, func(x transfer) bool {
-		return x.first.Value < x.level.Slow && straggler.PairBandwidth.Slow(x.first.Value, x.best())
-	})
-	slow := sliceutil.Filter(q.Bandwidth, func(s Sample) bool { return q.isSlow(s) && q.isOpen(s) })
-	byTest := sliceutil.GroupBy(slow, func(s Sample) [2]int { return [2]int{s.Test, s.Rail} })
-	wereSlowTogether := slices.ContainsFunc(byTest, func(onRail []Sample) bool { return len(onRail) >= minWitnesses })
-	return gains >= q.Rails || wereSlowTogether && shared.ReliableGroups(q.Nodes) == nil
+// worstCollision returns the lowest share of its rate that a pair kept in a usual test beside another slow pair of its rail, or 1.
+func (q *inquiry) worstCollision() float64 {
+	slow, worst := sliceutil.Filter(q.Bandwidth, func(s Sample) bool { return q.isSlow(s) && q.isOpen(s) }), 1.0
+	for _, together := range sliceutil.GroupBy(slow, func(s Sample) [2]int { return [2]int{s.Test, s.Rail} }) {
+		if len(together) >= minWitnesses {
+			worst = min(worst, slices.Min(sliceutil.Map(together, q.share)))
+		}
+	}
+	return worst
 }
 
 // setLimits sets what each transfer must reach. Long tests can be a little slower for all.
@@ -99,26 +103,30 @@ type spell struct {
 }
 
 // spells returns the losses that chance does not explain. Noise and colliding routes end as many losses as they begin, so a spell's
-// slow tests must outnumber the recoveries of one check. Where routes collide, the spell must also cut some nodes off.
+// slow tests must outnumber the recoveries of one check.
 func (q *inquiry) spells(all []transfer, shared *Sharing) (spells []spell) {
-	routesCollide := q.routesCollide(all, shared)
+	worst := q.worstCollision()
+	routesCollide := sliceutil.Count(all, transfer.hasGained) >= q.Rails || worst < 1 && shared.ReliableGroups(q.Nodes) == nil
 	q.setLimits(all, routesCollide)
 	anywhere := q.recoveries(all)
 	for _, rail := range sliceutil.GroupBy(all, transfer.rail) {
 		onRail := q.recoveries(rail)
 		for newest := range rail[0].checks {
-			s, slow, recovered := spell{isLatest: newest == 0}, rail, 0.0
-			for age := newest; age < newest+maxChecks && len(slow) > 0 && !s.isLong; age++ {
-				slow = sliceutil.Filter(slow, func(x transfer) bool { return age < len(x.checks) && x.checks[age].Value < x.want })
-				recovered += max(onRail[age], anywhere[age]/float64(q.Rails))
-				lost, checks := inChecks(slow, newest, age), age+1-newest
-				if routesCollide {
-					lost = q.cutOff(lost, inChecks(rail, newest, age))
+			s, recovered := spell{isLatest: newest == 0}, 0.0
+			for age := newest; age < newest+maxChecks && !s.isLong; age++ {
+				during, checks := inChecks(rail, newest, age), float64(age+1-newest)
+				lost := sliceutil.Filter(during, func(x transfer) bool { return x.best() < x.want })
+				if lost == nil {
+					break
 				}
-				slowTests := checks * sliceutil.Count(lost, func(x transfer) bool { return !q.failed.hasEndOf(x.first) })
-				if byChance := recovered / float64(checks); float64(slowTests) > chanceFactor*byChance {
-					mayBeCollisions := routesCollide && float64(slowTests) <= chanceFactor*(byChance+collisionTests)
-					s.lost, s.isLong = lost, !mayBeCollisions && q.duration(lost, rail) > maxBurst
+				recovered += max(onRail[age], anywhere[age]/float64(q.Rails))
+				byChance, byCollision := recovered/checks, 0.0
+				if routesCollide {
+					lost, byChance = q.unlikeCollisions(lost, during, byChance, worst)
+					byCollision = collisionTests
+				}
+				if q.outnumber(lost, byChance) {
+					s.lost, s.isLong = lost, q.outnumber(lost, byChance+byCollision) && q.duration(lost, rail) > maxBurst
 				}
 			}
 			if s.lost != nil {
@@ -127,6 +135,22 @@ func (q *inquiry) spells(all []transfer, shared *Sharing) (spells []spell) {
 		}
 	}
 	return spells
+}
+
+// unlikeCollisions returns the lost transfers that cut some nodes off, with their chance. If those are too few, it returns the ones
+// that are clearly slower than the worst collision, which have none.
+func (q *inquiry) unlikeCollisions(lost, rail []transfer, byChance, worst float64) ([]transfer, float64) {
+	deeper := sliceutil.Filter(lost, func(x transfer) bool { return straggler.SinglePair.Slow(x.best()/q.fullRate(x.first), worst) })
+	if lost = q.cutOff(lost, rail); q.outnumber(lost, byChance) || len(deeper) < minWitnesses {
+		return lost, byChance
+	}
+	return deeper, 0
+}
+
+// outnumber reports whether the tests of the lost transfers, except those of failed ports, are clearly more than chance gives.
+func (q *inquiry) outnumber(lost []transfer, byChance float64) bool {
+	unexplained := sliceutil.Count(lost, func(x transfer) bool { return !q.failed.hasEndOf(x.first) })
+	return unexplained > 0 && float64(unexplained*len(lost[0].checks)) > chanceFactor*byChance
 }
 
 // inChecks returns the transfers that have all checks from one age to another, with only those.
@@ -141,11 +165,8 @@ func inChecks(all []transfer, newest, oldest int) (part []transfer) {
 }
 
 // fastestWanted returns the GB/s that would have been no loss for any of the transfers.
-func fastestWanted(lost []transfer) (gbps float64) {
-	for _, x := range lost {
-		gbps = max(gbps, x.want)
-	}
-	return gbps
+func fastestWanted(lost []transfer) float64 {
+	return slices.Max(sliceutil.Map(lost, func(x transfer) float64 { return x.want }))
 }
 
 // cutOff returns the lost transfers whose ends are not connected through fast pairs of their rail, as those of a port or uplink.

@@ -123,6 +123,17 @@ func TestSharedLossOfOverAMinuteDoesNotPass(t *testing.T) {
 	}
 }
 
+// The last check runs from 54 s to 63 s.
+func TestDeepLossInTheLastCheckExtendsTheRounds(t *testing.T) {
+	for seed := range seedsOf(20) {
+		f := newTwoLeaves(2*seed + 1)
+		r := f.judgeWith(t, MinLongRounds, slowest(f.shareOfUplink, slowWhen(0.1, f.crosses, after(55+float64(seed%5)))))
+		if len(r.Culprits) != 1 || !r.Culprits[0].IsSharedLoss() || len(r.Good) == len(f.Nodes) {
+			t.Errorf("seed %d: %+v", seed, r.Findings())
+		}
+	}
+}
+
 // At 2:1, half the rate is normal across the leaves, but not within one. So only a series within known leaves shows when a loss began.
 func TestSharedUplinkHidesNoLossOfAllPairs(t *testing.T) {
 	for seed := range seedsOf(40) {

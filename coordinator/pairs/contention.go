@@ -145,7 +145,9 @@ func (t *Table) slowPorts(tests []roundTest) map[int]bool {
 	tests = sliceutil.Filter(tests, func(x roundTest) bool { return x.direction == Both })
 	best := t.bestOfUnits(tests)
 	typical := t.mediansOfNodes(best)
-	isSlow := func(node, rail int) bool { return best[t.unit(node, rail, duplex)] < healthyShare*typical[t.unit(0, rail, duplex)] }
+	isSlow := func(node, rail int) bool {
+		return best[t.unit(node, rail, duplex)] < healthyShare*typical[t.unit(0, rail, duplex)]
+	}
 	slow, fastPartner := map[int]bool{}, map[int]int{}
 	note := func(node, partner, rail int) {
 		if u := t.unit(node, rail, duplex); isSlow(node, rail) && !isSlow(partner, rail) {

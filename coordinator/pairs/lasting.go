@@ -45,16 +45,26 @@ func (r *Report) explainsLoss(loss Culprit) bool {
 func (t *Table) flagShared(r *Report, spells []spell, all []transfer) {
 	var lost, lasting []transfer
 	for _, s := range spells {
-		if lost = append(lost, s.lost...); s.isLatest {
+		lost = append(lost, s.lost...)
+		if s.isLatest {
 			lasting = append(lasting, s.lost...)
 		}
 	}
 	part := t.culpritOfLoss(lost)
+	isAlike := func(x transfer) bool { return x.first.Direction == part.Direction }
+	isOfAll := tally{all: sliceutil.Count(all, isAlike), slow: sliceutil.Count(lasting, isAlike)}.nearlyAllSlow()
+	isSymptom := func(c Culprit) bool { // its advice would mislead
+		isSuspect := c.Unsteady != nil && c.Verdict != record.Fail
+		return !isOfAll && isSuspect && part.hasRailsOf(&c) && slices.ContainsFunc(c.Nodes, part.implicates)
+	}
+	for _, c := range sliceutil.Filter(r.Culprits, isSymptom) {
+		part.Nodes = sliceutil.Distinct(slices.Concat(part.Nodes, c.Nodes))
+	}
+	r.Culprits = slices.DeleteFunc(r.Culprits, isSymptom)
 	if lasting != nil {
 		t.doubtFailures(r, &part, lasting)
 	}
-	isAlike := func(x transfer) bool { return x.first.Direction == part.Direction }
-	if alike := (tally{all: sliceutil.Count(all, isAlike), slow: sliceutil.Count(lasting, isAlike)}); alike.nearlyAllSlow() {
+	if isOfAll {
 		part.Kind, part.Nodes, part.Verdict, part.Decide, part.Fix = All, nil, record.Fail, "", SharedSlowdownRemedy
 	}
 	r.addLaterCulprit(part)

@@ -31,11 +31,11 @@ type Dips struct {
 
 func (d *Dips) String() string { return fmt.Sprintf("in %d of %d tests", d.Slow, d.Tests) }
 
-// HoldsBack reports whether the node or a port of it is a suspect: the evidence is too weak to fail it, and too strong to pass it.
-// r may be nil.
+// HoldsBack reports whether the node is a suspect, by a port or by a shared loss: the evidence is too weak to fail it, and too strong
+// to pass it. r may be nil.
 func (r *Report) HoldsBack(node string) bool {
 	return r != nil && slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
-		return c.Verdict == record.Warn && c.isInOneNode() && c.Nodes[0] == node
+		return c.Verdict == record.Warn && (c.isInOneNode() || c.IsSharedLoss()) && c.implicates(node)
 	})
 }
 
