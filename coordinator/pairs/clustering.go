@@ -15,17 +15,10 @@ func connect(edges [][]edge, a, b, weight int) {
 // groups (correlation clustering). It moves single nodes to their best group, then recurses with the groups as
 // nodes.
 func cluster(edges [][]edge) []int {
-	group := moveNodes(edges)
-	groups := 0
-	for _, g := range group {
-		groups = max(groups, g+1)
-	}
+	group, members := moveNodes(edges)
+	groups := len(members)
 	if groups == len(edges) || groups < 2 {
 		return group
-	}
-	members := make([][]int, groups)
-	for n, g := range group {
-		members[g] = append(members[g], n)
 	}
 	above := make([][]edge, groups)
 	sum := make([]int, groups)
@@ -55,9 +48,9 @@ func cluster(edges [][]edge) []int {
 	return group
 }
 
-// moveNodes moves single nodes between groups until no move gains, and returns each node's group. All nodes start
+// moveNodes moves single nodes between groups until no move gains, and returns the groups. All nodes start
 // in one group.
-func moveNodes(edges [][]edge) []int {
+func moveNodes(edges [][]edge) (of []int, members [][]int) {
 	n := len(edges)
 	group := make([]int, n)
 	size := make([]int, n+1)
@@ -104,14 +97,7 @@ func moveNodes(edges [][]edge) []int {
 			break
 		}
 	}
-	names := map[int]int{} // renumber the groups in the order of their first members
-	for v, g := range group {
-		if _, ok := names[g]; !ok {
-			names[g] = len(names)
-		}
-		group[v] = names[g]
-	}
-	return group
+	return numberGroups(group)
 }
 
 // unassigned is the group of a node that had too few partners to be placed in one.
@@ -125,7 +111,7 @@ func countEdges(edges [][]edge) (n int) {
 	return n / 2
 }
 
-// numberGroups returns the group of each node, and the members of each group. Nodes with the same label form one, unless it is -1.
+// numberGroups returns the group of each node, and the members of each group. Nodes with the same label form one, unless it is negative.
 func numberGroups(labels []int) (of []int, members [][]int) {
 	of, number := slices.Clone(labels), map[int]int{}
 	for n, label := range labels {

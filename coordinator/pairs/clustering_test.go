@@ -10,7 +10,8 @@ import (
 
 func TestClusterMovesNodesAndThenGroups(t *testing.T) {
 	expect := func(rule, weights, nodes, groups string) {
-		expectByRule(t, rule, nodes+" "+groups, moveNodes(edgesOf(weights)), cluster(edgesOf(weights)))
+		moved, _ := moveNodes(edgesOf(weights))
+		expectByRule(t, rule, nodes+" "+groups, moved, cluster(edgesOf(weights)))
 	}
 	expect("a fast pair", "0-1=1", "[0 0]", "[0 0]")
 	expect("a slow pair", "0-1=-1", "[0 1]", "[0 1]")
@@ -42,7 +43,7 @@ func randomEdges(seed uint64, nodes int, weights ...int) [][]edge {
 func TestNoNodeGainsByAnotherMove(t *testing.T) {
 	for seed := range uint64(400) {
 		edges := randomEdges(seed, 3+int(seed%10), -3, -2, -1, 1, 2)
-		group := moveNodes(edges)
+		group, _ := moveNodes(edges)
 		for n := range edges {
 			weight := make([]int, len(edges)+1) // the last group is empty
 			for _, e := range edges[n] {

@@ -216,5 +216,6 @@ func TestSearchForGroupsLoadsEveryNode(t *testing.T) {
 
 // Nodes that leave a group do not form a new one without evidence.
 func TestSlowNodesLeaveOneByOne(t *testing.T) {
-	expectValues(t, "[0 1 2 2]", moveNodes(edgesOf("0-2=-1 1-3=-1 2-3=1")))
+	group, _ := moveNodes(edgesOf("0-2=-1 1-3=-1 2-3=1"))
+	expectValues(t, "[0 1 2 2]", group)
 }

@@ -105,12 +105,9 @@ func (l *locator) flagSwitch(g switchPorts) {
 // checkWithinLeaf tells a slow leaf switch from slow uplinks: with the latter, the leaf's nodes are fast with each
 // other. If no two of them were paired, it proposes that.
 func (l *locator) checkWithinLeaf(g switchPorts, cu *Culprit) {
-	var inside []float64
-	for _, s := range l.t.Bandwidth {
-		if s.Direction == l.lv.Direction && slices.Contains(g.nodes, s.A) && slices.Contains(g.nodes, s.B) && slices.Contains(g.rails, s.Rail) {
-			inside = append(inside, s.Value)
-		}
-	}
+	inside := valuesOf(sliceutil.Filter(l.t.Bandwidth, func(s Sample) bool {
+		return s.Direction == l.lv.Direction && slices.Contains(g.rails, s.Rail) && slices.Contains(g.nodes, s.A) && slices.Contains(g.nodes, s.B)
+	}))
 	if len(inside) == 0 {
 		cu.Confidence = record.ConfidenceMedium
 		cu.Why = append(cu.Why, "no two of its nodes were paired, so the cause may be its uplinks")

@@ -179,39 +179,22 @@ const minGapPairs = 3
 // keepFastGroups keeps the groups of two or more nodes that are fast with each other. A single node is not a group:
 // it is slow or has slow paths.
 func (p *partition) keepFastGroups(edges [][]edge) {
-	groups := slices.Max(p.group) + 1
-	member := make([][]int, groups)
-	fast, all := make([]int, groups), make([]int, groups)
+	inside, size := map[int]tally{}, map[int]int{}
 	for n, g := range p.group {
-		if g < 0 {
-			continue
-		}
-		member[g] = append(member[g], n)
+		size[g]++
 		for _, t := range edges[n] {
 			if p.group[t.to] == g {
-				all[g]++
-				fast[g] += stats.Bit(t.weight > 0)
+				inside[g] = inside[g].plus(t.weight <= 0)
 			}
 		}
 	}
-	name := make([]int, groups)
-	for g, ns := range member {
-		name[g] = -1
-		if len(ns) > 1 && fast[g] > 0 && float64(fast[g]) >= groupQuorum*float64(all[g]) {
-			name[g] = len(p.members)
-			p.members = append(p.members, ns)
-		}
-	}
-	// Number the groups in the order of their first members.
-	slices.SortFunc(p.members, func(a, b []int) int { return a[0] - b[0] })
-	for g, ns := range p.members {
-		name[p.group[ns[0]]] = g
-	}
 	for n, g := range p.group {
-		if g >= 0 {
-			p.group[n] = name[g]
+		fast := inside[g].fast()
+		if isFast := size[g] > 1 && fast > 0 && float64(fast) >= groupQuorum*float64(inside[g].all); g >= 0 && !isFast {
+			p.group[n] = -1
 		}
 	}
+	p.group, p.members = numberGroups(p.group)
 }
 
 // adoptUngrouped adds each node without a group to the group with which it is fastest, if it is fast with at least
