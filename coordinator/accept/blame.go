@@ -139,7 +139,7 @@ func (c *census) isSlowItself(f *record.Finding) bool {
 		// The part is as fast as its peers, or it is slow only on some paths, as behind a slow uplink.
 		return false
 	case c.hasSharedLoss && f.Measured.Network && f.ID != findingid.Pairs:
-		// The later tests have few partners, which may all be behind the uplink that has become slow.
+		// Who is behind the link that became slow is not known, and the later tests have few partners.
 		return false
 	case c.fit[f.Node] != measurable, c.busy[f.Node]:
 		// The test was not fair: the node is of another type, lacks a library, or runs another job.

@@ -15,7 +15,7 @@ const (
 	// A test counts for this long, so that maxBurst neither takes thousands of short tests, nor passes in one pause.
 	minTestTime, maxTestTime = time.Second, 4 * time.Second
 
-	maxChecks      = 16  // in a row
+	maxChecks      = 16  // in a row; a loss that is still open then counts as noise
 	collisionTests = 6   // of a check, which one collision of two pairs slows
 	unevenShare    = 0.6 // what a transfer keeps of its first bandwidth on a healthy shared link, over TCP or NCCL
 )

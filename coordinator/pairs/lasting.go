@@ -54,16 +54,14 @@ func (t *Table) flagShared(r *Report, spells []spell, all []transfer) {
 	isAlike := func(x transfer) bool { return x.first.Direction == part.Direction }
 	isOfAll := tally{all: sliceutil.Count(all, isAlike), slow: sliceutil.Count(lasting, isAlike)}.nearlyAllSlow()
 	isSymptom := func(c Culprit) bool { // its advice would mislead
-		isSuspect := c.Unsteady != nil && c.Verdict != record.Fail
-		return !isOfAll && isSuspect && part.hasRailsOf(&c) && slices.ContainsFunc(c.Nodes, part.implicates)
+		isSuspect := c.Unsteady != nil && c.Verdict != record.Fail && part.hasRailsOf(&c)
+		return isSuspect && !isOfAll && part.IsSharedLoss() && slices.ContainsFunc(c.Nodes, part.implicates)
 	}
 	for _, c := range sliceutil.Filter(r.Culprits, isSymptom) {
 		part.Nodes = sliceutil.Distinct(slices.Concat(part.Nodes, c.Nodes))
 	}
 	r.Culprits = slices.DeleteFunc(r.Culprits, isSymptom)
-	if lasting != nil {
-		t.doubtFailures(r, &part, lasting)
-	}
+	t.doubtFailures(r, &part, lost)
 	if isOfAll {
 		part.Kind, part.Nodes, part.Verdict, part.Decide, part.Fix = All, nil, record.Fail, "", SharedSlowdownRemedy
 	}
@@ -76,7 +74,7 @@ func (t *Table) culpritOfLoss(lost []transfer) Culprit {
 		Kind: Undecided, Verdict: record.Warn, Confidence: record.ConfidenceMedium, Direction: lost[0].first.Direction, wasFaster: true,
 		GBps: median(sliceutil.Map(shown, transfer.best)),
 		Want: median(sliceutil.Map(shown, func(x transfer) float64 { return x.want })),
-		Why:  []string{"it became slower, and no long test showed it fast for over a minute"}, Decide: SharedSlowdownRemedy,
+		Why:  []string{"it became slower, and no repeated round was fast for over a minute"}, Decide: SharedSlowdownRemedy,
 	}
 	if rails := sliceutil.Distinct(sliceutil.Map(lost, transfer.rail)); len(rails) < t.Rails {
 		c.Rails = rails
@@ -101,11 +99,11 @@ func suspectedNodes(lost []transfer) []int {
 	return ends
 }
 
-// stillSlow returns the ports that alone explain a spell that has not ended.
-func stillSlow(spells []spell) portSet {
+// stillSlow returns the ports that alone explain a spell that has not ended, and is deep enough for a trial.
+func (q *inquiry) stillSlow(spells []spell) portSet {
 	ports := portSet{}
 	for _, s := range spells {
-		if nodes := suspectedNodes(s.lost); s.isLatest && len(nodes) == 1 {
+		if nodes := suspectedNodes(s.lost); s.isLatest && len(nodes) == 1 && q.isSlow(s.lost[0].checks[0]) {
 			ports[port{nodes[0], s.lost[0].rail()}] = true
 		}
 	}

@@ -200,3 +200,19 @@ func TestLateLossAfterFewRounds(t *testing.T) {
 		}
 	}
 }
+
+func TestSmallLossOfANodeHidesNoUnsteadyPort(t *testing.T) {
+	r, _ := judgeOverTime(t, 8, 4, slowest(slowWhen(0.88, onNode1, after(10)), slowWhen(0.5, port{5, 3}.isEndOf, spellsFrom(5))))
+	if standingOf(r, "n5") != nodeFails || standingOf(r, "n1") != nodeIsHeld {
+		t.Errorf("%v fail, and %v pass", failedAlone(r), r.Good)
+	}
+}
+
+// The loss may have come back for the suspect's trial.
+func TestSharedLossThatHasEndedLeavesAnUnsteadyPortOpen(t *testing.T) {
+	r, _ := judgeOverTime(t, 8, 1, slowest(slowWhen(0.5, anyPair, between(10, 80)), slowWhen(0.2, onNode1, spellsFrom(85))))
+	isNamed := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.isInOneNode() && c.Nodes[0] == "n1" })
+	if !isNamed || failedAlone(r) != nil || len(r.Good) > 0 {
+		t.Errorf("%+v", r.Findings())
+	}
+}

@@ -58,7 +58,7 @@ type screen struct {
 	signs []sign
 }
 
-// hasSeries is false for the long rounds of release 0.10, which are all checks.
+// hasSeries is false if the long rounds begin with a check, as all those of release 0.10 are.
 func (t *Table) hasSeries() bool { return len(t.Long) > 0 && t.Long[0].series > 0 }
 
 func (s *screen) slowPairs(test []Sample) int {

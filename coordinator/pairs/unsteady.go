@@ -77,7 +77,7 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 	q.judgeTrials()
 	checked := t.transfers(r.Levels, alwaysSlow)
 	spells := q.spells(checked, r.Sharing)
-	q.judgeUntried(stillSlow(spells))
+	q.judgeUntried(q.stillSlow(spells))
 	if len(t.Long) > 0 && len(q.culprits) > 0 && r.Verdict() != record.Pass { // the slow spells may look like noise, or slow partners
 		view := *t
 		view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool {
@@ -171,7 +171,7 @@ func (q *inquiry) judgeUntried(stillSlow portSet) {
 			q.flagSigns(p, record.Unknown, why)
 		case isNodeFlagged:
 			q.known[p] = true
-		default:
+		case !stillSlow[p]: // the other suspects are weaker
 			return
 		}
 	}
