@@ -14,7 +14,7 @@
 //
 // These steps take the best of repeated samples, so they miss a port that is slow only at times. For that, [Search] adds long
 // rounds. Statistics choose the suspects (suspects.go), and only a trial beside a control pair fails one (trial.go). unsteady.go turns
-// that into culprits. Checks between the series time any loss (checks.go), and one of over a minute keeps its nodes from passing
+// that into culprits. Replays of usual rounds time any loss (replays.go), and one of over a minute keeps its nodes from passing
 // (lasting.go).
 //
 // Where the data cannot decide, the [Report] proposes further measurements.

@@ -16,7 +16,7 @@ const SharedSlowdownRemedy = "rule out other traffic on the network; " +
 // IsSharedLoss reports whether c is some pairs that became slower, and that no one node explains.
 func (c *Culprit) IsSharedLoss() bool { return c.Decide == SharedSlowdownRemedy }
 
-// flagLasting keeps the nodes of a loss of over maxBurst from passing, and asks for more checks while a loss may last.
+// flagLasting keeps the nodes of a loss of over maxBurst from passing, and asks for more replays while a loss may last.
 func (q *inquiry) flagLasting(r *Report, spells []spell, all []transfer) {
 	long := sliceutil.Filter(spells, func(s spell) bool { return s.isLong })
 	isNew := func(s spell) bool { return !r.explainsLoss(q.culpritOfLoss(s.lost)) }
@@ -103,7 +103,7 @@ func suspectedNodes(lost []transfer) []int {
 func (q *inquiry) stillSlow(spells []spell) portSet {
 	ports := portSet{}
 	for _, s := range spells {
-		if nodes := suspectedNodes(s.lost); s.isLatest && len(nodes) == 1 && q.isSlow(s.lost[0].checks[0]) {
+		if nodes := suspectedNodes(s.lost); s.isLatest && len(nodes) == 1 && q.isSlow(s.lost[0].replays[0]) {
 			ports[port{nodes[0], s.lost[0].rail()}] = true
 		}
 	}

@@ -42,7 +42,7 @@ func Rounds(n, limit int) [][][2]int {
 	return rounds
 }
 
-// roundsToRepeat returns the rounds that the check for lasting losses repeats. The arguments are those of [Rounds]. They connect
+// roundsToRepeat returns the rounds of a replay (replays.go). The arguments are those of [Rounds]. They connect
 // all nodes, or one node could be the only one to use an uplink.
 func roundsToRepeat(n, limit int) [][][2]int {
 	all := Rounds(n, limit)

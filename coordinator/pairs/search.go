@@ -10,7 +10,7 @@ import (
 const (
 	// LongPartners is the number of partners that a node has in turn, in the long rounds and in a trial.
 	LongPartners = 3
-	// MinLongRounds are one series with each partner, each followed by a check for lasting losses.
+	// MinLongRounds are one series with each partner, each followed by a replay of usual rounds.
 	MinLongRounds = LongPartners * (seriesRounds + LongPartners)
 	// RetestLongRounds show that a port is repaired, if its slow spells came every minute or more often.
 	RetestLongRounds = 48
@@ -42,36 +42,36 @@ type Search struct {
 	LongRounds  int // the least number
 
 	done, series int
-	checks       int // in a row, for an open loss
+	replays      int // in a row, for an open loss
 	afterTrial   bool
 }
 
 // Next returns what to measure before the table is judged again, or nil if r is final.
 func (s *Search) Next(t *Table, r *Report) (steps []LongStep) {
 	switch left := min(seriesRounds+LongPartners, max(s.LongRounds, r.LongRounds())-s.done); {
-	case r.HasOpenLoss && s.checks < maxChecks:
-		s.checks++
-		return s.check(t, LongPartners)
+	case r.HasOpenLoss && s.replays < maxReplays:
+		s.replays++
+		return s.replay(t, LongPartners)
 	case left > 0:
-		s.done, s.checks = s.done+left, 0
+		s.done, s.replays = s.done+left, 0
 		if left > LongPartners {
 			steps = append(steps, s.nextSeries(t, r, left-LongPartners))
 		}
-		return append(steps, s.check(t, min(left, LongPartners))...)
+		return append(steps, s.replay(t, min(left, LongPartners))...)
 	case r.needs.trial != nil:
 		for _, lineup := range slices.Repeat(r.needs.trial, trialCycles) {
 			steps = append(steps, LongStep{Rounds: 1, Trial: lineup})
 		}
 		s.afterTrial = true
 	case s.afterTrial: // an uplink that became slow meanwhile must not fail the suspect
-		s.afterTrial, s.checks = false, 0
-		return s.check(t, LongPartners)
+		s.afterTrial, s.replays = false, 0
+		return s.replay(t, LongPartners)
 	}
 	return steps
 }
 
-// check repeats some of the usual rounds. Each gets new connections, so that no collision lasts.
-func (s *Search) check(t *Table, rounds int) (steps []LongStep) {
+// replay repeats some of the usual rounds. Each gets new connections, so that no collision lasts.
+func (s *Search) replay(t *Table, rounds int) (steps []LongStep) {
 	usual := roundsToRepeat(len(t.Nodes), s.UsualRounds)
 	for i := range rounds {
 		steps = append(steps, LongStep{Rounds: 1, Nodes: usual[i%len(usual)]})

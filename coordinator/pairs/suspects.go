@@ -58,7 +58,7 @@ type screen struct {
 	signs []sign
 }
 
-// hasSeries is false if the long rounds begin with a check, as all those of release 0.10 are.
+// hasSeries is false if the long rounds begin with a replay, as all those of release 0.10 are.
 func (t *Table) hasSeries() bool { return len(t.Long) > 0 && t.Long[0].series > 0 }
 
 func (s *screen) slowPairs(test []Sample) int {
@@ -72,13 +72,13 @@ func (t *Table) newScreen(hasSharedLinks bool) *screen {
 	beyondSharing, dips, connected := sign{mayCollide: true}, sign{}, testsOf(t.Bandwidth)
 	for _, series := range sliceutil.Runs(t.Long, func(a, b Sample) bool { return a.series == b.series }) {
 		tests := testsOf(series)
-		isCheck := series[0].series == 0
-		isOwn := func(test []Sample) bool { return isCheck && (!t.hasSeries() || s.slowPairs(test) <= 1) }
+		isReplay := series[0].series == 0
+		isOwn := func(test []Sample) bool { return isReplay && (!t.hasSeries() || s.slowPairs(test) <= 1) }
 		for _, repeats := range sliceutil.GroupBy(tests, func(test []Sample) [2]int { return t.units(test[0]) }) {
-			// A collision counts once, as does a loss of several pairs for which checks go on.
+			// A collision counts once, as does a loss of several pairs for which replays go on.
 			connected = append(append(connected, repeats[0]), sliceutil.Filter(repeats[1:], isOwn)...)
 		}
-		if isCheck {
+		if isReplay {
 			continue
 		}
 		isOfFew := func(slow []Sample) bool { return len(slow) == 1 || !isMost(len(slow), len(tests[0])) }
@@ -172,7 +172,7 @@ func (s *screen) points(g sign, known portSet) map[port]float64 {
 	points, perTest := map[port]float64{}, float64(max(1, len(s.Nodes)/2/pairsPerPoint))
 	for _, slow := range g.tests {
 		slow = sliceutil.Filter(slow, func(x Sample) bool { return !known.hasEndOf(x) })
-		part := min(1, perTest/float64(len(slices.Compact(sliceutil.Map(slow, nodesOf)))))
+		part := min(1, perTest/float64(s.slowPairs(slow)))
 		for _, x := range slow {
 			points[port{x.A, x.Rail}] += part
 			points[port{x.B, x.Rail}] += part

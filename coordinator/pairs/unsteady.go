@@ -75,8 +75,8 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 		q.needs.longRounds = MinLongRounds
 	}
 	q.judgeTrials()
-	checked := t.transfers(r.Levels, alwaysSlow)
-	spells := q.spells(checked, r.Sharing)
+	replayed := t.transfers(r.Levels, alwaysSlow)
+	spells := q.spells(replayed, r.Sharing)
 	q.judgeUntried(q.stillSlow(spells))
 	if len(t.Long) > 0 && len(q.culprits) > 0 && r.Verdict() != record.Pass { // the slow spells may look like noise, or slow partners
 		view := *t
@@ -97,7 +97,7 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 		}
 	}
 	r.needs = q.needs
-	q.flagLasting(r, spells, checked)
+	q.flagLasting(r, spells, replayed)
 	q.stateSlowTests(r)
 	return r
 }

@@ -78,7 +78,7 @@ func TestSuspectWithoutATrialIsNotVerified(t *testing.T) {
 	for seconds, want := range map[float64]record.Verdict{1: record.Pass, 4: record.Unknown, 5: record.Warn, 30: record.Warn} {
 		f := newTimedFabric(8, 2, slowWhen(0.5, port{1, 0}.isEndOf, between(10, 10+seconds)))
 		f.measureUsual(Rounds(8, 0)...)
-		f.measureLong(new(Search).check(&f.Table, 16))
+		f.measureLong(new(Search).replay(&f.Table, 16))
 		r, isHeld := reportOf(t, &f.Table, limitOf40()), want != record.Pass
 		if r.Verdict() != want || slices.Contains(r.Good, "n1") == isHeld || r.HasUnsteady() != isHeld || len(r.Good) < 7 {
 			t.Errorf("%g slow tests: %s, and %v pass", seconds, r.Verdict(), r.Good)

@@ -86,7 +86,7 @@ func (loss sharedLoss) passes(t *testing.T, fabric timedLeaves, seed uint64, min
 }
 
 // A series can avoid an uplink, and collisions hide when a loss began. So a shorter loss can hold nodes back. A long one can pass if no
-// check fills its uplink, or if it does not stand out from the collisions.
+// replay fills its uplink, or if it does not stand out from the collisions.
 func TestSharedLossOfOverAMinuteDoesNotPass(t *testing.T) {
 	const forever = 1e6
 	type row struct {
@@ -123,8 +123,8 @@ func TestSharedLossOfOverAMinuteDoesNotPass(t *testing.T) {
 	}
 }
 
-// The last check runs from 54 s to 63 s.
-func TestDeepLossInTheLastCheckExtendsTheRounds(t *testing.T) {
+// The last replay runs from 54 s to 63 s.
+func TestDeepLossInTheLastReplayExtendsTheRounds(t *testing.T) {
 	for seed := range seedsOf(20) {
 		f := newTwoLeaves(2*seed + 1)
 		r := f.judgeWith(t, MinLongRounds, slowest(f.shareOfUplink, slowWhen(0.1, f.crosses, after(55+float64(seed%5)))))
@@ -149,7 +149,7 @@ func TestSharedUplinkHidesNoLossOfAllPairs(t *testing.T) {
 	}
 }
 
-// The last check begins after 162 s. Some of its rounds have only one pair across the uplink of six nodes.
+// The last replay begins after 162 s. Some of its rounds have only one pair across the uplink of six nodes.
 func TestLossOfAnUplinkIsTimedByTheClock(t *testing.T) {
 	const longTest, from = 3, 170 // s
 	for nodes := 6; nodes <= 16; nodes += 2 {
@@ -172,17 +172,17 @@ func TestShortTestsEndALossAfterSixty(t *testing.T) {
 	}
 }
 
-func TestChecksOfAnOpenLossEnd(t *testing.T) {
+func TestReplaysOfAnOpenLossEnd(t *testing.T) {
 	var s Search
-	for checks := range 100 {
+	for replays := range 100 {
 		if s.Next(&newTimedFabric(4, 1, nil).Table, &Report{HasOpenLoss: true}) == nil {
-			if checks != 16 {
-				t.Errorf("%d checks", checks)
+			if replays != 16 {
+				t.Errorf("%d replays", replays)
 			}
 			return
 		}
 	}
-	t.Error("the checks go on")
+	t.Error("the replays go on")
 }
 
 // It would be slow as the partner or the control of another suspect.

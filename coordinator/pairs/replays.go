@@ -8,47 +8,47 @@ import (
 	"busbw/reports/straggler"
 )
 
-// A trial needs a control that stays fast, so it cannot show a loss of an uplink, of all pairs, or of the only pair. So a check follows
-// each series: it repeats three usual rounds on new connections, and checks go on while they show a loss. These numbers are our choice.
+// A trial needs a control that stays fast, so it cannot show a loss of an uplink, of all pairs, or of the only pair. So a replay follows
+// each series: it repeats three usual rounds on new connections, and replays go on while they show a loss. These numbers are our choice.
 const (
 	maxBurst = time.Minute // for which other load may slow pairs that pass
 	// A test counts for this long, so that maxBurst neither takes thousands of short tests, nor passes in one pause.
 	minTestTime, maxTestTime = time.Second, 4 * time.Second
 
-	maxChecks      = 16  // in a row; a loss that is still open then counts as noise
-	collisionTests = 6   // of a check, which one collision of two pairs slows
+	maxReplays     = 16  // in a row; a loss that is still open then counts as noise
+	collisionTests = 6   // of a replay, which one collision of two pairs slows
 	unevenShare    = 0.6 // what a transfer keeps of its first bandwidth on a healthy shared link, over TCP or NCCL
 )
 
 // A transfer holds the tests of two ports in one direction, beside the same pairs.
 type transfer struct {
-	first  Sample   // in the usual rounds
-	checks []Sample // by age: the newest first
-	level  *Level
-	want   float64 // GB/s below which it has lost bandwidth
+	first   Sample   // in the usual rounds
+	replays []Sample // by age: the newest first
+	level   *Level
+	want    float64 // GB/s below which it has lost bandwidth
 }
 
 func (x transfer) rail() int { return x.first.Rail }
 
-func (x transfer) best() float64 { return slices.Max(valuesOf(x.checks)) }
+func (x transfer) best() float64 { return slices.Max(valuesOf(x.replays)) }
 
 // hasGained reports whether new connections have made a slow transfer faster.
 func (x transfer) hasGained() bool {
 	return x.first.Value < x.level.Slow && straggler.PairBandwidth.Slow(x.first.Value, x.best())
 }
 
-// transfers returns what the checks have measured, except the pairs of the given ports. It leaves want open.
+// transfers returns what the replays have measured, except the pairs of the given ports. It leaves want open.
 func (t *Table) transfers(levels []Level, except portSet) (all []transfer) {
 	first := map[[2]int]Sample{}
 	for i := len(t.Bandwidth) - 1; i >= 0 && len(t.Long) > 0; i-- {
 		first[t.units(t.Bandwidth[i])] = t.Bandwidth[i]
 	}
-	for _, checks := range sliceutil.GroupBy(sliceutil.Filter(t.Long, func(s Sample) bool { return s.series == 0 }), t.units) {
-		s, wasTested := first[t.units(checks[0])]
+	for _, replays := range sliceutil.GroupBy(sliceutil.Filter(t.Long, func(s Sample) bool { return s.series == 0 }), t.units) {
+		s, wasTested := first[t.units(replays[0])]
 		i := slices.IndexFunc(levels, func(lv Level) bool { return lv.Direction == s.Direction && lv.HasRail(s.Rail) })
 		if wasTested && i >= 0 && !except.hasEndOf(s) {
-			slices.Reverse(checks)
-			all = append(all, transfer{first: s, checks: checks, level: &levels[i]})
+			slices.Reverse(replays)
+			all = append(all, transfer{first: s, replays: replays, level: &levels[i]})
 		}
 	}
 	return all
@@ -67,7 +67,7 @@ func (q *inquiry) worstCollision() float64 {
 
 // setLimits sets what each transfer must reach. Long tests can be a little slower for all.
 func (t *Table) setLimits(all []transfer, routesCollide bool) {
-	kept := min(1, median(sliceutil.Map(all, func(x transfer) float64 { return median(valuesOf(x.checks)) / x.first.Value })))
+	kept := min(1, median(sliceutil.Map(all, func(x transfer) float64 { return median(valuesOf(x.replays)) / x.first.Value })))
 	for _, x := range sliceutil.Pointers(all) {
 		lv, first := x.level, x.first.Value
 		switch wasShared, clearLoss := first < max(lv.Slow, lv.Absolute), straggler.SinglePair.Limit(first); {
@@ -81,12 +81,12 @@ func (t *Table) setLimits(all []transfer, routesCollide bool) {
 	}
 }
 
-// recoveries counts the transfers that were no longer slow, by the age of the check.
+// recoveries counts the transfers that were no longer slow, by the age of the replay.
 func (q *inquiry) recoveries(all []transfer) map[int]float64 {
 	count := map[int]float64{}
 	for _, x := range all {
-		values := append(valuesOf(x.checks), x.first.Value)
-		for age, now := range values[:len(x.checks)] {
+		values := append(valuesOf(x.replays), x.first.Value)
+		for age, now := range values[:len(x.replays)] {
 			crossed := func(limit float64) bool { return values[age+1] < limit && now >= limit }
 			if (crossed(x.want) || crossed(x.level.Slow)) && !q.failed.hasEndOf(x.first) {
 				count[age]++
@@ -96,45 +96,59 @@ func (q *inquiry) recoveries(all []transfer) map[int]float64 {
 	return count
 }
 
-// A spell holds the transfers of a rail that were slow in some consecutive checks, with only those checks.
+// A spell holds the transfers of a rail that were slow in some consecutive replays, with only those replays.
 type spell struct {
 	lost             []transfer
-	isLatest, isLong bool // it includes the last check; it may have lasted over maxBurst
+	isLatest, isLong bool // it includes the last replay; it may have lasted over maxBurst
 }
 
-// spells returns the losses that chance does not explain. Noise and colliding routes end as many losses as they begin, so a spell's
-// slow tests must outnumber the recoveries of one check.
+// A background holds what noise and colliding routes do to a rail.
+type background struct {
+	recoveries     map[int]float64 // by the age of the replay
+	routesCollide  bool
+	worstCollision float64
+}
+
+// spells returns the losses that chance does not explain.
 func (q *inquiry) spells(all []transfer, shared *Sharing) (spells []spell) {
 	worst := q.worstCollision()
 	routesCollide := sliceutil.Count(all, transfer.hasGained) >= q.Rails || worst < 1 && shared.ReliableGroups(q.Nodes) == nil
 	q.setLimits(all, routesCollide)
 	anywhere := q.recoveries(all)
 	for _, rail := range sliceutil.GroupBy(all, transfer.rail) {
-		onRail := q.recoveries(rail)
-		for newest := range rail[0].checks {
-			s, recovered := spell{isLatest: newest == 0}, 0.0
-			for age := newest; age < newest+maxChecks && !s.isLong; age++ {
-				during, checks := inChecks(rail, newest, age), float64(age+1-newest)
-				lost := sliceutil.Filter(during, func(x transfer) bool { return x.best() < x.want })
-				if lost == nil {
-					break
-				}
-				recovered += max(onRail[age], anywhere[age]/float64(q.Rails))
-				byChance, byCollision := recovered/checks, 0.0
-				if routesCollide {
-					lost, byChance = q.unlikeCollisions(lost, during, byChance, worst)
-					byCollision = collisionTests
-				}
-				if q.outnumber(lost, byChance) {
-					s.lost, s.isLong = lost, q.outnumber(lost, byChance+byCollision) && q.duration(lost, rail) > maxBurst
-				}
-			}
-			if s.lost != nil {
-				spells = append(spells, s)
-			}
+		usual := background{recoveries: q.recoveries(rail), routesCollide: routesCollide, worstCollision: worst}
+		for age, count := range anywhere {
+			usual.recoveries[age] = max(usual.recoveries[age], count/float64(q.Rails))
+		}
+		for newest := range rail[0].replays {
+			spells = append(spells, q.spellUntil(newest, rail, usual))
 		}
 	}
-	return spells
+	return sliceutil.Filter(spells, func(s spell) bool { return s.lost != nil })
+}
+
+// spellUntil extends a spell from one replay into the past, until it is long. Noise and colliding routes end as many losses as they
+// begin, so its slow tests must outnumber the recoveries of one replay.
+func (q *inquiry) spellUntil(newest int, rail []transfer, usual background) spell {
+	s, recovered := spell{isLatest: newest == 0}, 0.0
+	for age := newest; age < newest+maxReplays && !s.isLong; age++ {
+		during := inReplays(rail, newest, age)
+		lost := sliceutil.Filter(during, func(x transfer) bool { return x.best() < x.want })
+		if lost == nil {
+			break
+		}
+		recovered += usual.recoveries[age]
+		byChance, byCollision := recovered/float64(age+1-newest), 0.0
+		if usual.routesCollide {
+			lost, byChance = q.unlikeCollisions(lost, during, byChance, usual.worstCollision)
+			byCollision = collisionTests
+		}
+		if q.outnumber(lost, byChance) {
+			s.lost = lost
+			s.isLong = q.outnumber(lost, byChance+byCollision) && q.duration(lost, rail) > maxBurst
+		}
+	}
+	return s
 }
 
 // unlikeCollisions returns the lost transfers that cut some nodes off, with their chance. If those are too few, it returns the ones
@@ -150,14 +164,14 @@ func (q *inquiry) unlikeCollisions(lost, rail []transfer, byChance, worst float6
 // outnumber reports whether the tests of the lost transfers, except those of failed ports, are clearly more than chance gives.
 func (q *inquiry) outnumber(lost []transfer, byChance float64) bool {
 	unexplained := sliceutil.Count(lost, func(x transfer) bool { return !q.failed.hasEndOf(x.first) })
-	return unexplained > 0 && float64(unexplained*len(lost[0].checks)) > chanceFactor*byChance
+	return unexplained > 0 && float64(unexplained*len(lost[0].replays)) > chanceFactor*byChance
 }
 
-// inChecks returns the transfers that have all checks from one age to another, with only those.
-func inChecks(all []transfer, newest, oldest int) (part []transfer) {
+// inReplays returns the transfers that have all replays from one age to another, with only those.
+func inReplays(all []transfer, newest, oldest int) (part []transfer) {
 	for _, x := range all {
-		if oldest < len(x.checks) {
-			x.checks = x.checks[newest : oldest+1]
+		if oldest < len(x.replays) {
+			x.replays = x.replays[newest : oldest+1]
 			part = append(part, x)
 		}
 	}
@@ -185,22 +199,22 @@ func (t *Table) cutOff(lost, rail []transfer) []transfer {
 }
 
 // duration returns the time around a spell in which no test showed a transfer fast that was slow during it. A series may avoid an
-// uplink, so it shows only the end of a loss of all pairs, or of one that a single check has seen.
+// uplink, so it shows only the end of a loss of all pairs, or of one that a single replay has seen.
 func (t *Table) duration(lost, rail []transfer) (d time.Duration) {
-	from, to, want := lost[0].checks[0].Test, 0, fastestWanted(lost)
+	from, to, want := lost[0].replays[0].Test, 0, fastestWanted(lost)
 	for _, x := range lost {
-		from, to = min(from, x.checks[len(x.checks)-1].Test), max(to, x.checks[0].Test)
+		from, to = min(from, x.replays[len(x.replays)-1].Test), max(to, x.replays[0].Test)
 	}
 	all, wasFast := tally{}, map[int]bool{}
 	for _, x := range rail {
-		during := sliceutil.Filter(x.checks, func(s Sample) bool { return from <= s.Test && s.Test <= to })
+		during := sliceutil.Filter(x.replays, func(s Sample) bool { return from <= s.Test && s.Test <= to })
 		slow := sliceutil.Count(during, func(s Sample) bool { return s.Value < x.want })
 		all = all.sum(tally{all: len(during), slow: slow})
-		for _, s := range x.checks {
+		for _, s := range x.replays {
 			wasFast[s.Test] = wasFast[s.Test] || slow > 0 && s.Value >= x.want
 		}
 	}
-	anyPairCounts := all.nearlyAllSlow() || len(lost[0].checks) == 1
+	anyPairCounts := all.nearlyAllSlow() || len(lost[0].replays) == 1
 	isFast := func(s Sample) bool {
 		return wasFast[s.Test] || anyPairCounts && s.Rail == lost[0].rail() && s.Value >= want
 	}
