@@ -4,9 +4,11 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 func TestLossThatBeginsInTheLongRounds(t *testing.T) {
@@ -214,5 +216,59 @@ func TestSharedLossThatHasEndedLeavesAnUnsteadyPortOpen(t *testing.T) {
 	isNamed := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.isInOneNode() && c.Nodes[0] == "n1" })
 	if !isNamed || failedAlone(r) != nil || len(r.Good) > 0 {
 		t.Errorf("%+v", r.Findings())
+	}
+}
+
+func TestOnlyWhatHoldsItsNodesBackExplainsALoss(t *testing.T) {
+	loss := Culprit{Kind: Undecided, Nodes: []string{"n1", "n2"}}
+	for _, c := range []struct {
+		name  string
+		known Culprit
+		want  bool
+	}{
+		{"a port at one end", Culprit{Kind: Port, Nodes: []string{"n1"}, Verdict: record.Warn}, true},
+		{"a port that could not be judged", Culprit{Kind: Port, Nodes: []string{"n1"}, Verdict: record.Unknown}, false},
+		{"a loss of both ends", Culprit{Kind: Undecided, Nodes: []string{"n1", "n2", "n3"}, wasFaster: true}, true},
+		{"a loss of one end", Culprit{Kind: Undecided, Nodes: []string{"n2", "n3"}, wasFaster: true}, false},
+	} {
+		if r := (Report{Culprits: []Culprit{c.known}}); r.explainsLoss(loss) != c.want {
+			t.Errorf("%s: want %t", c.name, c.want)
+		}
+	}
+}
+
+func TestSharedLossDoubtsOnlyThePortsThatItCouldExplain(t *testing.T) {
+	f := newTimedFabric(4, 2, slowWhen(0.5, func(s Sample) bool { return nodesOf(s) == pairOf(2, 3) }, always))
+	f.measureUsual(Rounds(4, 0)...)
+	shared, lost := Culprit{Rails: []int{0}, GBps: 24}, []transfer{{first: f.Bandwidth[len(f.Bandwidth)-1]}}
+	for _, c := range []struct {
+		name          string
+		rail          int
+		gbps          float64
+		verdict, want record.Verdict
+	}{
+		{"as slow", 0, 24, record.Fail, record.Warn},
+		{"clearly slower", 0, 12, record.Fail, record.Fail},
+		{"on another rail", 1, 24, record.Fail, record.Fail},
+		{"not judged", 0, 24, record.Unknown, record.Unknown},
+	} {
+		r := Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"n1"}, Rails: []int{c.rail}, GBps: c.gbps, Want: 40, Verdict: c.verdict}}}
+		if f.doubtFailures(&r, &shared, lost); r.Culprits[0].Verdict != c.want {
+			t.Errorf("%s: %s, want %s", c.name, r.Culprits[0].Verdict, c.want)
+		}
+	}
+}
+
+func TestSuspectsThatASharedLossReplacesDoNotPass(t *testing.T) {
+	f := newTimedFabric(8, 1, nil)
+	slow := func(a, b int) transfer { return transfer{first: Sample{A: a, B: b}, replays: []Sample{{A: a, B: b, Value: 24}}} }
+	suspects := func(nodes ...string) Culprit {
+		return Culprit{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, Unsteady: &Dips{}}
+	}
+	r, lost := Report{Culprits: []Culprit{suspects("n3", "n4"), suspects("n6", "n7")}}, []transfer{slow(0, 1), slow(2, 3)}
+	f.flagShared(&r, []spell{{lost: lost}}, lost)
+	got := sliceutil.Map(r.Culprits, func(c Culprit) string { return strings.Join(c.Nodes, " ") })
+	if slices.Sort(got); !slices.Equal(got, []string{"n0 n1 n2 n3 n4", "n6 n7"}) {
+		t.Errorf("the findings name %q", got)
 	}
 }

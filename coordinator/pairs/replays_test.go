@@ -202,3 +202,70 @@ func TestPortThatIsStillSlowIsTriedFirst(t *testing.T) {
 		t.Errorf("both ports fail in %d of %d fabrics", bothFail, seeds)
 	}
 }
+
+// TCP shares a full link unevenly, so a transfer across it may lose more than others.
+func TestLossOfAFullUplinkOverTCP(t *testing.T) {
+	for share, wantAll := range map[float64]bool{0.7: true, 0.55: false} {
+		f := newTwoLeaves(0)
+		f.streamed = false
+		isFull := func(s Sample) bool { return f.shareOfLeaf(0, s) < 1 }
+		r := f.judgeWith(t, MinLongRounds, product(f.shareOfUplink, slowWhen(share, isFull, after(1))))
+		if (len(r.Good) == len(f.Nodes)) != wantAll {
+			t.Errorf("%g remains: %v pass; %+v", share, r.Good, r.Findings())
+		}
+	}
+}
+
+func TestJitterHidesNoSmallLossOfANode(t *testing.T) {
+	for seed := range seedsOf(20) {
+		rng := rand.New(rand.NewPCG(seed, 18))
+		jitter := func(Sample, float64) float64 { return 1 + 0.003*rng.NormFloat64() }
+		f := newTimedFabric(8, 1, product(jitter, slowWhen(0.88, onNode1, after(10))))
+		f.streamed = seed%2 == 0
+		if r, _ := f.judge(t, 0, limitOf40()); standingOf(r, "n1") != nodeIsHeld || len(r.Good) != 7 {
+			t.Errorf("seed %d: %v pass", seed, r.Good)
+		}
+	}
+}
+
+// Known leaves explain their slow pairs, so the wider limits for colliding routes do not apply.
+func TestSharedUplinkHidesNoSmallLossOfANode(t *testing.T) {
+	withLeaves := 0
+	for seed := range uint64(6) {
+		f := newTwoLeaves(2 * seed)
+		r := f.judgeWith(t, MinLongRounds, slowest(f.shareOfUplink, slowWhen(0.88, onNode1, after(10))))
+		if r.Sharing.ReliableGroups(f.Nodes) == nil {
+			continue
+		}
+		if withLeaves++; standingOf(r, "n1") != nodeIsHeld {
+			t.Errorf("seed %d: %v pass", seed, r.Good)
+		}
+	}
+	if withLeaves == 0 {
+		t.Error("no survey has found the leaves")
+	}
+}
+
+// The ends of a slow path still reach each other through other nodes, as those of a collision do.
+func TestCollisionsHideNoDeepLossOfAPath(t *testing.T) {
+	for seed := range seedsOf(20) {
+		f := newTwoLeaves(2*seed + 1)
+		ends := roundsToRepeat(len(f.Nodes), 0)[0][0]
+		onPath := func(s Sample) bool { return nodesOf(s) == pairOf(ends[0], ends[1]) && (s.A == ends[0] || seed%2 == 0) }
+		r := f.judgeWith(t, MinLongRounds, slowest(f.shareOfUplink, slowWhen(0.05, onPath, after(10))))
+		if slices.Contains(r.Good, f.Nodes[ends[0]]) && slices.Contains(r.Good, f.Nodes[ends[1]]) || failedAlone(r) != nil {
+			t.Errorf("seed %d: %v pass; %+v", seed, r.Good, r.Findings())
+		}
+	}
+}
+
+func TestNoiseOfOtherRailsHidesNoLoss(t *testing.T) {
+	for seed := range seedsOf(10) {
+		rng := rand.New(rand.NewPCG(seed, 17))
+		dips := slowWhen(0.5, func(s Sample) bool { return s.Rail > 0 && rng.Float64() < 0.02 }, after(4))
+		r, _ := judgeOverTime(t, 8, 8, slowest(dips, slowWhen(0.88, port{1, 0}.isEndOf, after(10))))
+		if slices.Contains(r.Good, "n1") {
+			t.Errorf("seed %d: %+v", seed, r.Findings())
+		}
+	}
+}
