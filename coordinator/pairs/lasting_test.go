@@ -261,7 +261,9 @@ func TestSharedLossDoubtsOnlyThePortsThatItCouldExplain(t *testing.T) {
 
 func TestSuspectsThatASharedLossReplacesDoNotPass(t *testing.T) {
 	f := newTimedFabric(8, 1, nil)
-	slow := func(a, b int) transfer { return transfer{first: Sample{A: a, B: b}, replays: []Sample{{A: a, B: b, Value: 24}}} }
+	slow := func(a, b int) transfer {
+		return transfer{first: Sample{A: a, B: b}, replays: []Sample{{A: a, B: b, Value: 24}}}
+	}
 	suspects := func(nodes ...string) Culprit {
 		return Culprit{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, Unsteady: &Dips{}}
 	}
