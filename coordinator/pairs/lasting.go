@@ -53,9 +53,10 @@ func (t *Table) flagShared(r *Report, spells []spell, all []transfer) {
 	part := t.culpritOfLoss(lost)
 	isAlike := func(x transfer) bool { return x.first.Direction == part.Direction }
 	isOfAll := tally{all: sliceutil.Count(all, isAlike), slow: sliceutil.Count(lasting, isAlike)}.nearlyAllSlow()
+	hasSymptoms := !isOfAll && part.IsSharedLoss() && canMakeDips(lost)
 	isSymptom := func(c Culprit) bool { // its advice would mislead
 		isSuspect := c.Unsteady != nil && c.Verdict != record.Fail && part.hasRailsOf(&c)
-		return isSuspect && !isOfAll && part.IsSharedLoss() && slices.ContainsFunc(c.Nodes, part.implicates)
+		return isSuspect && hasSymptoms && slices.ContainsFunc(c.Nodes, part.implicates)
 	}
 	for _, c := range sliceutil.Filter(r.Culprits, isSymptom) {
 		part.Nodes = sliceutil.Distinct(slices.Concat(part.Nodes, c.Nodes))
@@ -66,6 +67,12 @@ func (t *Table) flagShared(r *Report, spells []spell, all []transfer) {
 		part.Kind, part.Nodes, part.Verdict, part.Decide, part.Fix = All, nil, record.Fail, "", SharedSlowdownRemedy
 	}
 	r.addLaterCulprit(part)
+}
+
+// canMakeDips reports whether a loss is deep enough to make a port look unsteady.
+func canMakeDips(lost []transfer) bool {
+	kept := sliceutil.Map(lost, func(x transfer) float64 { return slices.Min(valuesOf(x.replays)) / x.first.Value })
+	return straggler.SinglePair.Slow(median(kept), 1)
 }
 
 func (t *Table) culpritOfLoss(lost []transfer) Culprit {
@@ -120,7 +127,7 @@ func (t *Table) doubtFailures(r *Report, shared *Culprit, lost []transfer) {
 		}
 		wasSlowBefore := func(s Sample) bool { return s.Test <= lastFast && s.Value < c.Want && c.Covers(t, s) }
 		isOwn := straggler.PairBandwidth.Slow(c.GBps, shared.GBps) || sliceutil.Count(t.Bandwidth, wasSlowBefore) >= minWitnesses
-		if c.Unsteady != nil || !isOwn {
+		if mayBeItsDips := c.Unsteady != nil && canMakeDips(lost); mayBeItsDips || !isOwn {
 			c.weaken("other pairs of its rail have become slow too")
 		}
 	}

@@ -76,10 +76,9 @@ func TestUplinkThatBecomesSlowFailsNoNode(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		place := rng.Perm(8 + rng.IntN(17))
 		size := 3 + rng.IntN(len(place)/2-2)
-		crosses := func(s Sample) bool { return (place[s.A] < size) != (place[s.B] < size) }
 		lasts := seed%2 == 0
 		isSlow := func(now float64) bool { return now > 12 && (lasts || math.Mod(now, 20) > 12) }
-		r, _ := judgeOverTime(t, len(place), 1, slowWhen(0.5, crosses, isSlow))
+		r, _ := judgeOverTime(t, len(place), 1, slowWhen(0.5, crossing(place, size), isSlow))
 		mustShow := lasts || 3*size >= len(place) // the spells of a small leaf slow as few tests as collisions do
 		if mustShow && r.Verdict() == record.Pass || failedAlone(r) != nil {
 			t.Errorf("seed %d, %d of %d nodes: %s, and %v fail", seed, size, len(place), r.Verdict(), failedAlone(r))
@@ -261,16 +260,48 @@ func TestSharedLossDoubtsOnlyThePortsThatItCouldExplain(t *testing.T) {
 
 func TestSuspectsThatASharedLossReplacesDoNotPass(t *testing.T) {
 	f := newTimedFabric(8, 1, nil)
-	slow := func(a, b int) transfer {
-		return transfer{first: Sample{A: a, B: b}, replays: []Sample{{A: a, B: b, Value: 24}}}
-	}
 	suspects := func(nodes ...string) Culprit {
 		return Culprit{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, Unsteady: &Dips{}}
 	}
-	r, lost := Report{Culprits: []Culprit{suspects("n3", "n4"), suspects("n6", "n7")}}, []transfer{slow(0, 1), slow(2, 3)}
-	f.flagShared(&r, []spell{{lost: lost}}, lost)
-	got := sliceutil.Map(r.Culprits, func(c Culprit) string { return strings.Join(c.Nodes, " ") })
-	if slices.Sort(got); !slices.Equal(got, []string{"n0 n1 n2 n3 n4", "n6 n7"}) {
-		t.Errorf("the findings name %q", got)
+	for worst, want := range map[float64][]string{40: {"n0 n1 n2 n3 n4", "n6 n7"}, 41: {"n0 n1 n2 n3", "n3 n4", "n6 n7"}} { // GB/s
+		slow := func(a, b int) transfer {
+			return transfer{first: Sample{A: a, B: b, Value: 48}, replays: []Sample{{A: a, B: b, Value: 44}, {A: a, B: b, Value: worst}}}
+		}
+		r, lost := Report{Culprits: []Culprit{suspects("n3", "n4"), suspects("n6", "n7")}}, []transfer{slow(0, 1), slow(2, 3)}
+		f.flagShared(&r, []spell{{lost: lost}}, lost)
+		got := sliceutil.Map(r.Culprits, func(c Culprit) string { return strings.Join(c.Nodes, " ") })
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("down to %g GB/s: the findings name %q, want %q", worst, got, want)
+		}
+	}
+}
+
+// crossing selects the pairs that use the uplink of the first nodes of a seeded order.
+func crossing(place []int, size int) func(Sample) bool {
+	return func(s Sample) bool { return (place[s.A] < size) != (place[s.B] < size) }
+}
+
+// The limit of 40 GB/s shows none of these losses, and that of 47 all.
+func TestSmallLossOfAnUplinkExcusesNoUnsteadyPort(t *testing.T) {
+	for seed := range seedsOf(40) {
+		rng := rand.New(rand.NewPCG(seed, 6))
+		nodes, rails, limit := 8+rng.IntN(5), 1+rng.IntN(2), []float64{40, 47}[seed%2]
+		uplink := slowWhen(0.86+0.08*rng.Float64(), crossing(rng.Perm(nodes), nodes/2), after(10))
+		f := newTimedFabric(nodes, rails, slowest(uplink, slowWhen(0.5, port{1, 0}.isEndOf, spellsFrom(5))))
+		if r, _ := f.judge(t, 0, Limits{GBps: limit, BothGBps: limit}); !slices.Equal(failedAlone(r), []string{"n1"}) {
+			t.Errorf("seed %d, %d × %d: %v fail; %+v", seed, nodes, rails, failedAlone(r), r.Findings())
+		}
+	}
+}
+
+func TestDeepSpellsOfASlightlySlowUplinkFailNoNode(t *testing.T) {
+	for seed := range seedsOf(40) {
+		rng := rand.New(rand.NewPCG(seed, 7))
+		nodes, limit := 6+rng.IntN(7), []float64{40, 47}[seed%2]
+		crosses := crossing(rng.Perm(nodes), 2+rng.IntN(nodes/2-1))
+		small, deep := slowWhen(0.86+0.08*rng.Float64(), crosses, after(10)), slowWhen(0.5, crosses, spellsFrom(5+20*rng.Float64()))
+		if r, _ := newTimedFabric(nodes, 1, slowest(small, deep)).judge(t, 0, Limits{GBps: limit, BothGBps: limit}); failedAlone(r) != nil {
+			t.Errorf("seed %d, %d nodes: %v fail; %+v", seed, nodes, failedAlone(r), r.Findings())
+		}
 	}
 }

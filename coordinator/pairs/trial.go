@@ -15,7 +15,7 @@ import (
 )
 
 // In a trial, only two pairs of ports run in the whole fabric: the suspect's, and a control. A link that they share slows both, and
-// other load slows either as often. A strike is a test in which the suspect is slow beside a control at its full rate.
+// other load slows either as often. A strike is a test in which the suspect is slow beside a control at its usual rate.
 // These numbers are our choice.
 const (
 	trialTests    = 90 // twice as many after a strike
@@ -65,9 +65,14 @@ type outcome struct {
 
 // outcomeOf counts the tests of a trial. A pair with another of the failed ports shows nothing by being slow.
 func (s *screen) outcomeOf(x trial, failed portSet) (o outcome) {
+	best := map[[2]int]float64{} // a path across an uplink may always be a little slower
+	for _, y := range x.samples {
+		best[s.units(y)] = max(best[s.units(y)], s.share(y))
+	}
 	isOnlySlow := func(a, beside Sample) bool {
 		isExplained := failed.hasEndOf(a) && !failed[x.port]
-		return !isExplained && !straggler.SharedLink.Slow(s.share(beside), 1) && straggler.SinglePair.Slow(s.share(a), s.share(beside))
+		isAsUsual := !s.isSlow(beside) && !straggler.SharedLink.Slow(s.share(beside), best[s.units(beside)])
+		return !isExplained && isAsUsual && straggler.SinglePair.Slow(s.share(a), s.share(beside))
 	}
 	byPartner := map[int]score{}
 	for _, test := range testsOf(x.samples) {

@@ -63,6 +63,8 @@ func TestEvidenceOfATrial(t *testing.T) {
 		{"mostly one partner", mostlyOnePartner, steady, record.Warn, 5},
 		{"the control keeps 91 %", twelveTimes, inTests(0.91, 0, 12, 12), record.Fail, 5},
 		{"the control keeps 89 %", twelveTimes, inTests(0.89, 0, 12, 12), record.Pass, 6},
+		{"the control always has 86 %", twelveTimes, inTests(0.86, 0, 1, 2*trialTests), record.Fail, 5},
+		{"the control always has 84 %", twelveTimes, inTests(0.84, 0, 1, 2*trialTests), record.Pass, 6},
 		{"the control was too fast in one round", twelveTimes, inTests(1.5, 1, 1, 3), record.Fail, 5},
 		{"the control is slow as often", twelveTimes, inTests(0.25, 1, 12, 12), record.Pass, 6},
 	} {
