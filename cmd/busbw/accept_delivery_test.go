@@ -191,6 +191,9 @@ func TestWorkerThatNeverJoined(t *testing.T) {
 
 // Two nodes fail. Whatever happens in the re-tests, the last command is for the whole delivery, with its soak.
 func TestLastCommandAcceptsTheDelivery(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
 	withFaults := func(nodes int, faulty ...int) *simcluster.Cluster {
 		c := simulatedH100s(nodes)
 		c.SlowPorts = map[simcluster.Port]float64{}

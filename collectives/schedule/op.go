@@ -41,10 +41,10 @@ func ParseOp(s string) (Op, error) {
 	if i := slices.Index(opNames[:], s); i >= 0 { // fast path: stored results have the exact name
 		return Op(i), nil
 	}
-	plain := strings.NewReplacer("_", "", "-", "")
-	want := plain.Replace(strings.ToLower(s))
+	plain := func(name string) string { return strings.ReplaceAll(strings.ReplaceAll(name, "_", ""), "-", "") }
+	want := plain(strings.ToLower(s))
 	for i, n := range opNames {
-		if plain.Replace(n) == want {
+		if plain(n) == want {
 			return Op(i), nil
 		}
 	}

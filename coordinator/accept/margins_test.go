@@ -82,7 +82,11 @@ func drawRates(r *rand.Rand, n, slow int, slowRate, spread float64) []float64 {
 
 // The margin depends on the test, and not on the number of parts, their spread, or a limit that all reach.
 func TestMarginDependsOnlyOnTheTest(t *testing.T) {
-	for seed := range uint64(100) {
+	seeds := uint64(100)
+	if testing.Short() {
+		seeds = 20
+	}
+	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 1))
 		n := 2 + int(seed)
 		if seed > 8 {

@@ -80,7 +80,6 @@ func (a *Attachments) Conclude(results []record.Result) Conclusion {
 	case a.Final != nil:
 		return *a.Final
 	}
-	measured := FromResults(results)
 	worst := a.WorstAcceptance()
 	var c Conclusion
 	switch {
@@ -89,12 +88,12 @@ func (a *Attachments) Conclude(results []record.Result) Conclusion {
 	case a.Said != nil:
 		c = *a.Said
 	case len(a.Findings) > 0:
-		return a.addChecks(measured, len(results) > 0)
+		return a.addChecks(FromResults(results), len(results) > 0)
 	default:
-		return measured
+		return FromResults(results)
 	}
 	if record.HasWrongData(results) {
-		c.Verdict, c.Data = record.Fail, cmp.Or(c.Data, measured.Data)
+		c.Verdict, c.Data = record.Fail, cmp.Or(c.Data, FromResults(results).Data)
 	}
 	return c
 }

@@ -65,7 +65,9 @@ func Median(sample []float64) float64 {
 	if len(sample) == 0 {
 		return math.NaN()
 	}
-	return MedianOfSorted(slices.Sorted(slices.Values(sample)))
+	sorted := slices.Clone(sample)
+	slices.Sort(sorted)
+	return MedianOfSorted(sorted)
 }
 
 // MedianOfSorted returns the median of a sorted sample, which must not be empty.
