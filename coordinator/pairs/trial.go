@@ -133,23 +133,35 @@ func (o outcome) String() string {
 // lineups returns the pairs of a trial, or nil if the rail has too few ports. Each gets the partners with which it was fastest, so
 // that the pairs do not compete. But one control is the rail's next worst pair, which a fault of a switch or uplink would slow too.
 func (q *inquiry) lineups(p port) (lineups [][]record.Pair) {
-	isFit := func(x port) bool { return x.rail == p.rail && q.full[q.unit(x.node, x.rail, duplex)] > FailedGBps }
-	partners, worst := q.fastestWith(p, sliceutil.Filter(q.portsExcept(q.known), isFit)), q.worstPairBeside(p)
+	worst := q.worstPairBeside(p)
+	isInWorst := func(x port) bool { return worst != nil && x.isEndOf(*worst) }
+	partners := q.partnersFor(p, isInWorst)
 	if len(partners) < LongPartners {
 		return nil
 	}
-	if worst != nil { // either end may be unsteady itself
-		slices.SortStableFunc(partners, func(a, b port) int { return stats.Bit(a.isEndOf(*worst)) - stats.Bit(b.isEndOf(*worst)) })
-	}
+	besideWorst := slices.IndexFunc(partners, func(x port) bool { return !isInWorst(x) })
 	for i, partner := range partners[:LongPartners] {
 		rest := slices.Delete(slices.Clone(partners), i, i+1)
 		control := record.Pair{A: rest[0].node, B: q.fastestWith(rest[0], rest)[0].node, Rail: p.rail}
-		if i == 0 && worst != nil {
+		if i == besideWorst && worst != nil {
 			control.A, control.B = worst.A, worst.B
 		}
 		lineups = append(lineups, []record.Pair{{A: p.node, B: partner.node, Rail: p.rail}, control})
 	}
 	return lineups
+}
+
+// partnersFor returns the ports that can take part in the trial of p, with those last that may be unsteady themselves. The fastest
+// partner comes first in any case, even if it is a suspect: it may be the only other port on the leaf.
+func (q *inquiry) partnersFor(p port, mayBeUnsteady func(port) bool) []port {
+	isFit := func(x port) bool { return x.rail == p.rail && q.full[q.unit(x.node, x.rail, duplex)] > FailedGBps }
+	ports := q.fastestWith(p, sliceutil.Filter(q.portsExcept(q.failed), isFit))
+	if len(ports) == 0 {
+		return nil
+	}
+	others := sliceutil.Filter(ports[1:], func(x port) bool { return !q.known[x] })
+	slices.SortStableFunc(others, func(a, b port) int { return stats.Bit(mayBeUnsteady(a)) - stats.Bit(mayBeUnsteady(b)) })
+	return append(ports[:1], others...)
 }
 
 // worstPairBeside returns a sample of the pair on the rail of p that was slow most often without it or a failed port, or nil.
@@ -161,13 +173,14 @@ func (q *inquiry) worstPairBeside(p port) *Sample {
 	return &slices.MaxFunc(sliceutil.GroupBy(slow, nodesOf), func(a, b []Sample) int { return len(a) - len(b) })[0]
 }
 
-// fastestWith returns the other ports in the order of how often their nodes were slow with that of p.
+// fastestWith returns the other ports in the order of how often their nodes lost bandwidth with that of p. A small loss counts: it may
+// be all that shows an uplink between them.
 func (s *screen) fastestWith(p port, ports []port) []port {
 	with := make([]tally, len(s.Nodes))
 	for _, samples := range [][]Sample{s.Bandwidth, s.Long} {
 		for _, x := range samples {
 			if other := x.A + x.B - p.node; x.A == p.node || x.B == p.node {
-				with[other] = with[other].plus(s.isSlow(x))
+				with[other] = with[other].plus(straggler.PairBandwidth.Slow(s.share(x), 1))
 			}
 		}
 	}

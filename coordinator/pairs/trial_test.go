@@ -115,3 +115,20 @@ func TestOneMoreSlowTestNeverImprovesATrial(t *testing.T) {
 		}
 	}
 }
+
+// A quarter of the connections across the uplink use a bad link. Only the other node of the leaf can clear a suspect.
+func TestTrialKeepsThePartnerOnTheSameLeaf(t *testing.T) {
+	for seed := range seedsOf(20) {
+		rng := rand.New(rand.NewPCG(seed, 12))
+		f := newTimedFabric(6+rng.IntN(7), 1, nil)
+		crosses := crossing(rng.Perm(len(f.Nodes)), 2)
+		usesBadLink := func(s Sample) bool {
+			route := rand.New(rand.NewPCG(seed, uint64((f.connects*100+s.A)*100+s.B)))
+			return crosses(s) && route.IntN(4) == 0
+		}
+		f.share = slowest(slowWhen(0.9, crosses, always), slowWhen(0.5, usesBadLink, after(10)))
+		if r, _ := f.judge(t, 0, limitOf40()); failedAlone(r) != nil {
+			t.Errorf("seed %d, %d nodes: %v fail", seed, len(f.Nodes), failedAlone(r))
+		}
+	}
+}
