@@ -53,7 +53,7 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 	}
 	report, _, err := a.extraPairs(ctx, members, s.path, "pairs-long.jsonl.zst", func(p *pairRun) {
 		p.limits = a.pairLimits
-		p.opts.Rounds, p.opts.LongRounds = pairs.LongPartners, laterLongRounds
+		p.opts.LongRounds = laterLongRounds
 		p.opts.withoutMNNVL = len(a.racksWithPorts(members)) > 0
 	})
 	if report != nil {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -268,6 +270,21 @@ func TestUplinkThatBecomesSlowBlamesNoNode(t *testing.T) {
 			screen := screenOf(t, got.Report)
 			if got.OK() || strings.Contains(statusLetters(got.Report), "f") || strings.Contains(screen, "swap the cable") {
 				t.Error(screen)
+			}
+		})
+	}
+}
+
+// Collisions on NCCL call for later long rounds. The two nodes of the small leaf must meet in that test too.
+func TestLaterSearchBlamesNoNodeForASlightlySlowUplink(t *testing.T) {
+	for _, seed := range skiptest.First(1, []uint64{0, 1, 2, 3}) {
+		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
+			a := newSiteAcceptance(t, seed, 6, 1, simcluster.ECMP)
+			a.LeafNodes, a.QueuePairs = 4, 1
+			a.Faults = []simcluster.Fault{{Kind: simcluster.SlowUplinks, Node: 5, Share: 0.89}}
+			got := a.run(t)
+			if _, err := os.Stat(filepath.Join(got.Dir, "pairs-long.jsonl.zst")); err != nil || strings.Contains(statusLetters(got.Report), "f") {
+				t.Errorf("%v\n%s", err, screenOf(t, got.Report))
 			}
 		})
 	}
