@@ -45,7 +45,7 @@ func (a *acceptRun) estimate() time.Duration {
 	}
 	const memories = 2
 	total := checksCost + recheckCost + o.Watch + launchCost + times(memories*a.ranksOf(a.members[0]), deviceCost+o.Time)
-	total += times(min(rounds, 1), launchCost) + times(rounds, pairRoundCost+pairDirections*o.Time)
+	total += times(min(rounds, 1), a.usualRoundsCost(nodes))
 	total += times(min(rounds, 1)*o.LongRounds, pairRoundCost+pairDirections*bench.LongTime(o.Time))
 	path := times(min(nodes, 2), launchCost) + times(1+blocks, collectiveCost) // within the nodes, and between them
 	if o.Engine != record.NCCLEngine {
@@ -84,6 +84,12 @@ func (a *acceptRun) announceNetwork(given *profile.Profile) {
 	if cost := a.networkCost(trays); cost > 0 && !given.IsForRacks() {
 		fmt.Fprintf(a.Errs, "estimated duration: %s more, to test NCCL over the network of nodes that share NVLink\n", cost)
 	}
+}
+
+// usualRoundsCost estimates a pair test without its long rounds.
+func (a *acceptRun) usualRoundsCost(nodes int) time.Duration {
+	rounds := len(pairs.Rounds(nodes, a.opts.roundsFor(nodes)))
+	return launchCost + time.Duration(rounds)*(pairRoundCost+pairDirections*a.opts.Time)
 }
 
 // announceTurns adds to the estimate if ranks take turns on their ports, which only an open launch shows.

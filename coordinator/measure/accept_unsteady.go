@@ -52,6 +52,8 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 		return nil
 	}
 	report, _, err := a.extraPairs(ctx, members, s.path, "pairs-long.jsonl.zst", func(p *pairRun) {
+		// It repeats all usual rounds, so that the nodes of a small leaf meet. A part of them would leave healthy nodes in doubt.
+		a.excuse(a.usualRoundsCost(len(members)))
 		p.limits = a.pairLimits
 		p.opts.LongRounds = laterLongRounds
 		p.opts.withoutMNNVL = len(a.racksWithPorts(members)) > 0

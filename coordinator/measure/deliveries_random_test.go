@@ -289,3 +289,36 @@ func TestLaterSearchBlamesNoNodeForASlightlySlowUplink(t *testing.T) {
 		})
 	}
 }
+
+// Half of the usual rounds would leave healthy nodes in doubt.
+func TestDefaultBudgetDoesNotCutTheUsualRoundsOfALaterSearch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	const allPairs = 6 * 5 / 2
+	var begun, notBegun int
+	for budget := 2 * time.Minute; budget <= 8*time.Minute; budget += 15 * time.Second {
+		simulate(t, budget.String(), func(t *testing.T) {
+			a := newSiteAcceptance(t, 1, 6, 1, simcluster.ECMP)
+			a.LeafNodes, a.QueuePairs, a.opts.Budget = 4, 1, budget
+			file := filepath.Join(a.run(t).Dir, "pairs-long.jsonl.zst")
+			if _, err := os.Stat(file); err != nil {
+				notBegun++
+				return
+			}
+			begun++
+			met := map[[2]int]bool{}
+			for _, r := range readResults(t, file) {
+				for _, p := range r.Pairs {
+					met[[2]int{min(p.A, p.B), max(p.A, p.B)}] = true
+				}
+			}
+			if len(met) != allPairs {
+				t.Errorf("%d of %d pairs were measured", len(met), allPairs)
+			}
+		})
+	}
+	if begun == 0 || notBegun == 0 {
+		t.Errorf("the search began with %d budgets, and not with %d: none ends near its start", begun, notBegun)
+	}
+}
