@@ -276,6 +276,24 @@ func TestSuspectsThatASharedLossReplacesDoNotPass(t *testing.T) {
 	}
 }
 
+// The repair of the shared link would not cure these faults, so their findings must stay.
+func TestSharedLossReplacesNoOtherFault(t *testing.T) {
+	slow := func(a, b int) transfer {
+		return transfer{first: Sample{A: a, B: b, Value: 48}, replays: []Sample{{A: a, B: b, Value: 24}}}
+	}
+	for name, c := range map[string]Culprit{
+		"constant":        {Kind: Port, Nodes: []string{"n3"}, Rails: []int{0}, Verdict: record.Warn},
+		"on another rail": {Kind: Port, Nodes: []string{"n3"}, Rails: []int{1}, Verdict: record.Warn, Unsteady: &Dips{}},
+	} {
+		r, lost := Report{Culprits: []Culprit{c}}, []transfer{slow(0, 1), slow(2, 3)}
+		newTimedFabric(8, 2, nil).flagShared(&r, []spell{{lost: lost}}, lost)
+		isKept := slices.ContainsFunc(r.Culprits, func(x Culprit) bool { return x.Subject() == c.Subject() })
+		if !isKept || len(r.Culprits) != 2 {
+			t.Errorf("%s: %+v", name, r.Culprits)
+		}
+	}
+}
+
 // crossing selects the pairs that use the uplink of the first nodes of a seeded order.
 func crossing(place []int, size int) func(Sample) bool {
 	return func(s Sample) bool { return (place[s.A] < size) != (place[s.B] < size) }
