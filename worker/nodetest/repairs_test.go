@@ -178,6 +178,16 @@ func (w *worker) become(t *testing.T, m *Machine) {
 	}
 }
 
+// keepPortsSteady is for a test that runs alone. Other fake ports exceed their rate by up to 60 % in a short test, so that
+// their normal tests look like dips.
+func (m *Machine) keepPortsSteady() {
+	for link := range m.links {
+		if device, ok := strings.CutPrefix(link, "sys/class/infiniband/"); ok {
+			m.Put(m.Port(device)+"/steady", "1")
+		}
+	}
+}
+
 // followAdvice runs the command that ends the last acceptance in dir. It shortens a soak.
 func followAdvice(t *testing.T, dir string) (command string, a acceptance) {
 	t.Helper()
@@ -206,6 +216,7 @@ func TestFromTheRepairToTheSignature(t *testing.T) {
 			machines := []*Machine{New(p, 1), New(p, 2), r.broken(f, 3)}
 			for _, m := range machines {
 				m.WithoutNCCL = true
+				m.keepPortsSteady()
 			}
 			join, workers := startWorkers(t, built, t.TempDir(), nil, machines...)
 			writeProfile(t, dir, p.Profile, regexp.MustCompile(`.*engine: nccl.*\n`).ReplaceAllString(testLimits, ""))

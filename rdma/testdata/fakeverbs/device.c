@@ -71,6 +71,7 @@ int fake_port(const char *root, const char *device, int num, struct port *p) {
   p->late = atoi(text(dir, "late", s, sizeof s));
   p->delay_us = atoi(text(dir, "delay_us", s, sizeof s));
   p->noisy = atoi(text(dir, "noisy", s, sizeof s));
+  p->steady = atoi(text(dir, "steady", s, sizeof s));
   if (atoi(text(dir, "grh_required", s, sizeof s))) a->flags |= GRH_REQUIRED;
   return 0;
 }

@@ -18,6 +18,7 @@
 //   late          "1": a request is executed some time after it is posted, and queue pairs overtake each other
 //   delay_us      "4000": each request with data that the port executes takes at least this long
 //   noisy         "1": each such request adds 1 to the port's counters/symbol_error
+//   steady        "1": the port does not catch up after an idle time. It keeps its rate in short tests, but only on idle CPUs
 //
 // With the timing model on the library path (model.h), only short messages are copied, and a
 // completion appears when the model has carried its message.
@@ -44,7 +45,7 @@ struct port {
   uint8_t type[GIDS];    // 2: RoCE v2
   uint16_t pkey[PKEYS];
   uint32_t ece;
-  int late, delay_us, noisy;
+  int late, delay_us, noisy, steady;
 };
 int fake_resolve(void);                                            // 0, or a planted ETIMEDOUT
 int fake_fault(int from_gpu, int to_gpu, int remote, uint64_t *n); // the status of a planted fault, or OK

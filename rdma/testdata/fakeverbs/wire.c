@@ -80,11 +80,13 @@ static int find(struct qp *q) {
 // Waits until the port would have carried n bytes, so that the wire sets the pace and not the load on the
 // CPUs. The thread catches up on time in which it did not run, up to 20 ms. It yields while it waits, because
 // the workers of all fake machines may be pinned to the same CPU.
-static void carry(struct qp *q, uint64_t since, uint64_t n) {
+static void carry(struct qp *q, const struct send *s, uint64_t since, uint64_t n) {
   static double gbps = -1;
   if (gbps < 0) gbps = getenv("FAKEVERBS_GBPS") ? atof(getenv("FAKEVERBS_GBPS")) : GBPS;
   if (gbps == 0 || fake_model) return;
-  if (q->carried + 20000000 < since) q->carried = since;
+  int was_idle = s->upto == q->retired + 1;
+  uint64_t most = q->wire->port.steady && was_idle ? 200000 : 20000000; // ns to catch up on
+  if (q->carried + most < since) q->carried = since;
   for (q->carried += n / gbps; now() < q->carried;) sched_yield();
 }
 
@@ -181,7 +183,7 @@ int fake_answer(struct qp *q, struct send *s) {
     if (is_late(q) && op != RV_WR_READ && its->access & RV_A_RELAXED) // bytes arrive in any order (ibv_reg_mr(3))
       copy(q, (char *)from + n - 1, to + n - 1, 1, 0), sched_yield();
     status = copy(q, (void *)from, to, n, op == RV_WR_READ);
-    carry(q, began, n);
+    carry(q, s, began, n);
   }
   if (!status && op == RV_WR_READ && to != w->wr.rdma.remote_addr) fake_gpu_reads++;
   if (!status && op == RV_WR_WRITE && p->port.attr.lid > q->wire->port.attr.lid) fake_bytes_up += n;
