@@ -18,7 +18,7 @@
 //   late          "1": a request is executed some time after it is posted, and queue pairs overtake each other
 //   delay_us      "4000": each request with data that the port executes takes at least this long
 //   noisy         "1": each such request adds 1 to the port's counters/symbol_error
-//   steady        "1": the port does not catch up after an idle time. It keeps its rate in short tests, but only on idle CPUs
+//   steady        "1": the port catches up on at most 0.2 ms of idle time. It keeps its rate in short tests, but only on idle CPUs
 //
 // With the timing model on the library path (model.h), only short messages are copied, and a
 // completion appears when the model has carried its message.
