@@ -21,11 +21,12 @@ import (
 //   - busbw expects the same number of data NICs for each GPU, and takes further NICs to serve storage. For example, if most PCIe
 //     switches have two GPUs and two NICs, and one has a third NIC, only two NICs of that switch carry data.
 //   - If no NIC shares a PCIe switch with a GPU, the rates decide. For example, a GB200 tray has four GPUs, four NICs of 400 Gb/s
-//     and two of 200 Gb/s. The four fast ones are enough to give each GPU one, so the other two are left out.
+//     and two of 200 Gb/s. The four fast ones are enough to give each GPU one, so the other two are left out. Of two groups with
+//     close totals, one with a card for each GPU goes first: a Vera Rubin tray has 8 × 200 Gb/s for data, and 2 × 2 × 400 in front.
 //   - A NIC is expected to have as many links as the other data NICs. If the second port is cabled on no NIC, it is unused. If it
 //     is up on seven NICs and down on the eighth, that one fails.
 //   - Ports that manage NVSwitches are left out, and so are the virtual functions of a NIC whose physical function is visible
-//     too.
+//     too. In switchdev mode, one virtual function stands for the NIC (switchdev.go).
 
 // NodePorts sorts the ports that a process was given.
 type NodePorts struct {
@@ -35,7 +36,10 @@ type NodePorts struct {
 	Other    []Rail   // storage, management and unused ports
 	Guessed  []Rail   // those of Other that are left out only for their rate or their address
 	Rivals   []Rail   // those of Other that NCCL may use all the same
+	Down     []Rail   // those of Other that NCCL_IB_HCA selects, and whose own cable has no link
 	Missing  []string // devices and ports that NCCL_IB_HCA names in full, but the node lacks
+
+	Representors []HCA // devices whose representors NCCL would take for ports
 }
 
 // Has reports whether a port is a data port.
@@ -81,12 +85,16 @@ func DataPorts(hcas []HCA, gpus []Place, list ncclenv.HCAList) (n NodePorts) {
 	}
 	ofOtherPods := keep(own, func(r Rail) bool { return r.HCA.Withheld }) // they serve the GPUs that this process lacks
 	n.Rivals = rivalPorts(slices.Concat(n.Data, ofOtherPods), keep(n.Other, isSelected), gpus)
-	n.Missing = missingPorts(all, list)
+	n.Down = keep(n.Other, func(r Rail) bool {
+		return isSelected(r) && !r.Port.HasLink() && !slices.ContainsFunc(hcas, r.HCA.YieldsTo)
+	})
+	n.Representors = keep(hcas, func(h HCA) bool { return h.Representors && h.Hidden == "" && list.Match(h.Name, 1) })
+	n.Missing = missingPorts(hcas, list)
 	return n
 }
 
 // isNamed reports whether the list names a port in full. The name of a device stands for its ports that were chosen or
-// have a link, if there are any: a NIC with planes has many more.
+// have a link, if there are any: its second port may be uncabled.
 func isNamed(r Rail, list ncclenv.HCAList, chosen []Rail) bool {
 	isInUse := func(p Port) bool { return p.HasLink() || slices.ContainsFunc(chosen, Rail{r.HCA, p}.Equal) }
 	isMeant := isInUse(r.Port) || !slices.ContainsFunc(r.HCA.Ports, isInUse)
@@ -96,11 +104,15 @@ func isNamed(r Rail, list ncclenv.HCAList, chosen []Rail) bool {
 }
 
 // missingPorts returns the entries of the list that select no port. Prefixes such as "mlx5" and "ibp" name none in full.
-func missingPorts(all []Rail, list ncclenv.HCAList) (missing []string) {
+func missingPorts(hcas []HCA, list ncclenv.HCAList) (missing []string) {
 	for _, e := range list.Entries {
 		alone := ncclenv.HCAList{Exact: list.Exact, Entries: []ncclenv.HCAEntry{e}}
 		isFull := list.Exact || strings.TrimRightFunc(e.Name, unicode.IsDigit) != e.Name && e.Name != "mlx4" && e.Name != "mlx5"
-		if isFull && !list.Exclude && !slices.ContainsFunc(all, func(r Rail) bool { return alone.Match(r.HCA.Name, r.Port.Num) }) {
+		isSelected := func(h HCA) bool {
+			hasPort := slices.ContainsFunc(h.Ports, func(p Port) bool { return alone.Match(h.Name, p.Num) })
+			return hasPort || h.Representors && alone.Match(h.Name, e.Port)
+		}
+		if isFull && !list.Exclude && !slices.ContainsFunc(hcas, isSelected) {
 			missing = append(missing, strings.TrimSuffix(fmt.Sprintf("%s:%d", e.Name, e.Port), ":0"))
 		}
 	}
@@ -131,12 +143,12 @@ func (c *card) isLike(o *card) bool {
 	return c.cardModel == o.cardModel && (c.slot == "") == (o.slot == "")
 }
 
-// cardsOf groups ports by card. It leaves out virtual functions whose physical function is among the ports.
+// cardsOf groups ports by card. It leaves out the virtual functions that yield to another of the ports.
 func cardsOf(ports []Rail, gpus []Place) (cards []*card) {
 	byName := map[string]*card{}
 	for _, r := range ports {
 		h, p := r.HCA, r.Port
-		if h.Physical != "" && slices.ContainsFunc(ports, func(o Rail) bool { return o.HCA.PCI == h.Physical }) {
+		if slices.ContainsFunc(ports, func(o Rail) bool { return h.YieldsTo(o.HCA) }) {
 			continue
 		}
 		name := cmp.Or(adapterOf(cmp.Or(h.Physical, h.PCI)), h.Name) + " " + p.LinkLayer
@@ -172,6 +184,9 @@ func choosePorts(ports []Rail, gpus []Place) (own, more, guessed []Rail) {
 		return nil, nil, nil
 	}
 	chosen := leadingCards(cards)
+	if isBesideGPU := func(c *card) bool { return c.slot != "" }; !slices.ContainsFunc(cards, isBesideGPU) {
+		chosen = preferCardPerGPU(chosen, cards, len(gpus))
+	}
 	lead, gbps := chosen[0], fastest(chosen)
 	rest := keep(cards, func(c *card) bool { return c.layer == lead.layer && !c.isLike(lead) })
 	var further []*card
@@ -192,6 +207,26 @@ func choosePorts(ports []Rail, gpus []Place) (own, more, guessed []Rail) {
 	})
 	return portsInUse(chosen, chosen), portsInUse(further, chosen), portsInUse(losers, chosen)
 }
+
+// closeTotals is the share of the highest total rate from which a group counts as about as fast. It is busbw's own.
+const closeTotals = 2.0 / 3
+
+// preferCardPerGPU returns, in place of too few leading cards, a group that has a card for each GPU and about their total rate. One
+// NIC that the GPUs share keeps its place against slower ports, and its InfiniBand against Ethernet, which also serves management.
+func preferCardPerGPU(lead, cards []*card, gpus int) []*card {
+	other := leadingCards(keep(cards, func(c *card) bool { return len(keep(cards, c.isLike)) >= gpus }))
+	if len(lead) >= gpus || totalGbps(other) < closeTotals*totalGbps(lead) || totalGbps(lead) == 0 {
+		return lead
+	}
+	isOnlyInfiniBand := lead[0].layer == naming.InfiniBand && other[0].layer != naming.InfiniBand
+	if len(lead) == 1 && (fastest(lead) > fastest(other) || isOnlyInfiniBand) {
+		return lead
+	}
+	return other
+}
+
+// totalGbps returns the rate of like cards if each were as fast as the fastest, and had the usual number of links.
+func totalGbps(like []*card) float64 { return float64(len(like)*usualLinks(like)) * fastest(like) }
 
 // withoutSlowSurplus drops the slower cards if the GPUs' equal shares do not need them: two of six cards for four GPUs.
 func withoutSlowSurplus(cards []*card, gpus int) []*card {

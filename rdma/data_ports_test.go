@@ -24,6 +24,9 @@ var (
 	storageCard = testCard{"MT4129", "834", naming.InfiniBand, 400, 2}
 	roceCard    = testCard{"MT4129", "834", naming.Ethernet, 200, 2}
 	frontCard   = testCard{"MT4125", "359", naming.Ethernet, 100, 2}
+	halfCard    = testCard{"MT4125", "359", naming.Ethernet, 100, 1}
+	hdrCard     = testCard{"MT4123", "225", naming.InfiniBand, 200, 2}
+	cx9Card     = testCard{"MT4133", "1658", naming.Ethernet, 200, 1}
 )
 
 // A testNode has a root port for each number. GPU i is below root port i, unless the tree is flat.
@@ -98,6 +101,11 @@ func TestDataPorts(t *testing.T) {
 	sevenNICs := func() *testNode { return newTestNode(8, false).add("d", ndrCard, 0, 1, 2, 3, 4, 5, 6) }
 	fourNICs := func() *testNode { return newTestNode(8, false).add("d", ndrCard, 0, 2, 4, 6) }
 	tray := func() *testNode { return newTestNode(4, true).add("d", ndrCard, 0, 1, 2, 3) }
+	flat := func(gpus int) *testNode { return newTestNode(gpus, true) }
+	faster := func(gbps float64) testCard { return testCard{"MT41695", "1875", naming.Ethernet, gbps, 2} }
+	rubin := func() *testNode {
+		return flat(4).add("f", faster(400), 8, 12).add("d", cx9Card, 0, 1, 2, 3, 4, 5, 6, 7)
+	}
 	withhold := func(h *HCA) { h.Withheld = true }
 	halve := func(h *HCA) { h.Ports[0].Gbps /= 2 }
 	const sixteen = "d0 d0b d1 d1b d2 d2b d3 d3b d4 d4b d5 d5b d6 d6b d7 d7b"
@@ -130,6 +138,16 @@ func TestDataPorts(t *testing.T) {
 		{name: "a flat tree, a slow port", node: tray().add("d", ndrCard, 4, 5, 6, 7).change("d1", halve), data: eightPorts},
 		{name: "a flat tree, both", node: tray().add("s", ndrCard, 8).change("d1 s8", halve), data: "d0 d1 d2 d3 s8"},
 		{name: "a flat tree, all dead", node: tray().add("f", frontCard, 9).down("d0 d1 d2 d3"), data: "d0 d1 d2 d3"},
+		{name: "a card for each GPU, equal totals", node: rubin(), data: eightPorts},
+		{name: "a card for each GPU, one dead", node: rubin().down("d7 f8b"), data: eightPorts},
+		{name: "two thirds of the total", node: flat(4).add("d", cx9Card, 0, 1, 2, 3).add("f", faster(300), 8, 12), data: "d0 d1 d2 d3"},
+		{name: "less", node: flat(4).add("d", cx9Card, 0, 1, 2, 3).add("f", faster(301), 8, 12), data: "f12 f12b f8 f8b"},
+		{name: "too few cards", node: flat(4).add("d", cx9Card, 0, 1, 2).add("f", faster(200), 8, 12), data: "f12 f12b f8 f8b"},
+		{name: "both have a card for each", node: flat(2).add("d", cx9Card, 0, 1, 2).add("f", faster(200), 8, 12), data: "f12 f12b f8 f8b"},
+		{name: "a card for each, one card in front", node: flat(2).add("f", faster(200), 8).add("d", cx9Card, 0, 1), data: "d0 d1"},
+		{name: "one fast NIC, slow cards in front", node: flat(2).add("f", halfCard, 8, 9).add("d", cx9Card, 0), data: "d0"},
+		{name: "one NIC on InfiniBand", node: flat(2).add("f", cx9Card, 8, 9).add("d", hdrCard, 0), data: "d0 d0b"},
+		{name: "two NICs beside four GPUs", node: newTestNode(4, false).add("d", ndrCard, 0, 2).add("f", cx9Card, 8, 9, 10, 11), data: "d0 d2"},
 		{name: "no GPU", node: newTestNode(0, true).add("d", ndrCard, 0).add("f", frontCard, 1, 2).down("f1 f1b f2 f2b"), data: "d0"},
 		{name: "no GPU, dead InfiniBand", node: newTestNode(0, true).add("d", ndrCard, 0).add("f", frontCard, 1).down("d0"), data: "d0"},
 		{name: "a pod", node: dgx().change("d0 d1 d2 d3 d4 d5 d6", withhold), data: "d7"},
@@ -168,28 +186,6 @@ func TestDataPortsDoNotDependOnStates(t *testing.T) {
 			if used, _ := ComputeRails(active, got, n.gpus, Settings{}); strings.Contains(deviceNames(used), "s") {
 				t.Fatalf("seed %d: ranks use %s", seed, deviceNames(used))
 			}
-		}
-	}
-}
-
-// Of twelve ports, four are planes. A plane that is down stays a data port, also if NCCL_IB_HCA names the device.
-func TestDataPortsOfPlanes(t *testing.T) {
-	n := hgxNode(testCard{"MT4131", "72", naming.Ethernet, 200, 1})
-	for i := range n.hcas {
-		plane := n.hcas[i].Ports[0]
-		n.hcas[i].Ports = nil
-		for num := 1; num <= 12; num++ {
-			p := plane
-			if p.Num = num; num%3 != 0 || i == 1 && num == 6 || i == 2 {
-				p.State, p.Phys = portDown, physDisabled
-			}
-			n.hcas[i].Ports = append(n.hcas[i].Ports, p)
-		}
-	}
-	for list, want := range map[string]int{"": 32, "=d0,d1": 8, "=d2": 4, "d:6": 8} {
-		got := n.sorted(t, list).Data
-		if len(got) != want || slices.ContainsFunc(got, func(r Rail) bool { return r.Port.Num%3 != 0 }) {
-			t.Errorf("NCCL_IB_HCA=%s: %v", list, got)
 		}
 	}
 }

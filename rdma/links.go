@@ -1,6 +1,7 @@
 package rdma
 
 import (
+	"cmp"
 	"io/fs"
 	"path"
 	"slices"
@@ -13,10 +14,11 @@ import (
 
 // This file decides which physical links a port or a device stands for, and thus its rate.
 
-// Bond is a bonded interface whose members appear as one RDMA port (RoCE LAG).
+// Bond is a bonded interface whose members appear as one RDMA port (RoCE LAG), or the uplinks of a NIC's embedded switch.
 type Bond struct {
 	Name     string
 	Failover bool // active-backup: one member carries the traffic
+	Uplinks  bool // of an embedded switch. The NIC spreads even one queue pair over them, so they act as one link
 	Members  []Member
 }
 
@@ -38,6 +40,9 @@ func (p Port) Links() (gbps []float64) {
 	}
 	if len(gbps) == 0 || slices.Contains(gbps, 0) {
 		return []float64{p.Gbps}
+	}
+	if p.Bond.Uplinks {
+		return []float64{sliceutil.Sum(gbps)}
 	}
 	return gbps
 }
@@ -65,18 +70,16 @@ func (h HCA) AdapterGbps() float64 { return sliceutil.Sum(h.Planes) }
 // which must reach an expected rate alone.
 const minPlaneFunctions = 4
 
-// findPlanes sets HCA.Planes. Planes are the Ethernet ports of one device, or of the physical functions of one adapter.
-// The driver presents the planes of InfiniBand as one port.
+// findPlanes sets HCA.Planes. Planes are the Ethernet ports of the physical functions of one adapter, or in switchdev mode those of
+// a virtual function of each. The driver presents the planes of InfiniBand as one port.
 func findPlanes(root fs.FS, hcas []HCA) {
 	adapters := map[string][]int{}
 	for i, h := range hcas {
 		_, err := fs.Stat(root, path.Join(sysfsDevices, h.Name, "device/physfn"))
-		switch virtual := err == nil; {
-		case len(h.Ports) == 0 || slices.ContainsFunc(h.Ports, func(p Port) bool { return p.LinkLayer != naming.Ethernet }):
-		case len(h.Ports) > 1:
-			hcas[i].Planes = h.Links()
-		case h.PCI != "" && !virtual:
-			adapters[adapterOf(h.PCI)] = append(adapters[adapterOf(h.PCI)], i)
+		hasOwnCable := err != nil || h.EmbeddedSwitch != "" && !slices.ContainsFunc(hcas, h.YieldsTo)
+		if hasOwnCable && h.PCI != "" && len(h.Ports) == 1 && h.Ports[0].LinkLayer == naming.Ethernet {
+			adapter := adapterOf(cmp.Or(h.Physical, h.PCI))
+			adapters[adapter] = append(adapters[adapter], i)
 		}
 	}
 	for _, functions := range adapters {

@@ -254,8 +254,9 @@ func ComputeRails(active []Rail, ports NodePorts, at []Place, s Settings) (data 
 		}
 	}
 	if others := keep(active, func(r Rail) bool { return !slices.ContainsFunc(data, r.Equal) }); len(others) > 0 {
+		gbps := slices.Max(sliceutil.Map(data, func(r Rail) float64 { return r.Port.LineGbps() }))
 		aside = []string{fmt.Sprintf("not used: %s, because the data ports are %s; NCCL_IB_HCA selects others",
-			DescribePorts(others), formatRate(fastest[layer], layer))}
+			DescribePorts(others), formatRate(gbps, layer))}
 	}
 	return data, aside
 }

@@ -55,7 +55,7 @@ func rivalPorts(data, others []Rail, gpus []Place) (rivals []Rail) {
 	}
 	topGbps := slices.Max(sliceutil.Map(own, (*card).totalGbps))
 	usable := keep(others, func(r Rail) bool {
-		sharesCable := r.HCA.Physical != "" && slices.ContainsFunc(data, func(d Rail) bool { return d.HCA.PCI == r.HCA.Physical })
+		sharesCable := slices.ContainsFunc(data, func(d Rail) bool { return r.HCA.YieldsTo(d.HCA) })
 		return r.Port.State == PortActive && r.HCA.Hidden == "" && !sharesCable
 	})
 	for _, c := range cardsOf(usable, gpus) {
@@ -71,12 +71,27 @@ func rivalPorts(data, others []Rail, gpus []Place) (rivals []Rail) {
 	return rivals
 }
 
+// HasRivals reports whether NCCL may use other ports than the data ports.
+func (n NodePorts) HasRivals() bool {
+	return len(n.Rivals) > 0 || len(n.Representors) > 0 && len(n.Data) > 0
+}
+
 // RivalWarning describes the rivals, and how to keep NCCL from them. current is NCCL_IB_HCA. busbw does not set that variable
 // itself: its data ports are a guess, and jobs would still use the rivals.
 func (n NodePorts) RivalWarning(current ncclenv.HCAList) (text, remedy string) {
-	setting := ncclenv.HCAName + "=" + textfmt.ShellQuote(n.listWithoutRivals(current))
-	return "NCCL may also use " + DescribePorts(n.Rivals) + ": as near to a GPU as its data port, and as fast in total",
-		"unless these are data ports, set " + setting + " for busbw and for jobs"
+	var kinds []string
+	remedy = "set " + ncclenv.HCAName + "=" + textfmt.ShellQuote(n.listWithoutRivals(current)) + " for busbw and for jobs"
+	if len(n.Representors) > 0 { // NCCL takes every active port (ncclIbInitDevices in src/transport/net_ib/init.cc)
+		names := sliceutil.Map(n.Representors, func(h HCA) string { return h.Name })
+		kinds = append(kinds, strings.Join(names, ", ")+": representors of embedded switches, over which it cannot connect")
+	}
+	if len(n.Rivals) > 0 {
+		kinds = append(kinds, DescribePorts(n.Rivals)+": as near to a GPU as its data port, and as fast in total")
+	}
+	if len(n.Representors) == 0 {
+		remedy = "unless these are data ports, " + remedy
+	}
+	return "NCCL may also use " + strings.Join(kinds, "; and "), remedy
 }
 
 // listWithoutRivals returns a value of NCCL_IB_HCA that keeps NCCL from the rivals, in place of the current one. It names the data ports
@@ -84,7 +99,8 @@ func (n NodePorts) RivalWarning(current ncclenv.HCAList) (text, remedy string) {
 func (n NodePorts) listWithoutRivals(current ncclenv.HCAList) string {
 	// What is left out now must stay so, and virtual functions may be too many to list.
 	needsNoEntry := func(r Rail) bool { return current.Match(r.HCA.Name, r.Port.Num) && r.HCA.Physical == "" }
-	if sliceutil.All(n.Other, needsNoEntry) {
+	isSwitchdev := func(r Rail) bool { return r.HCA.EmbeddedSwitch != "" }
+	if sliceutil.All(n.Other, needsNoEntry) && len(n.Representors) == 0 && !slices.ContainsFunc(n.Data, isSwitchdev) {
 		return "^=" + listEntries(n.Rivals)
 	}
 	return "=" + listEntries(n.Data)

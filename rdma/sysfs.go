@@ -38,7 +38,10 @@ type HCA struct {
 	Switches bool   // the device only manages its board's NVSwitches
 	IWARP    bool   // node_type is RNIC
 
-	Planes     []float64 // Gb/s of each active plane of its adapter; nil without planes
+	Representors   bool   // its ports belong to the NIC's embedded switch, and Ports leaves them out
+	EmbeddedSwitch string // of a virtual function, the device with the representors of its NIC, if there is one
+
+	Planes     []float64 // Gb/s of each active plane of its adapter, if each plane has its own device
 	DataDirect string    // PCI address of the data-direct function to use; set by LocateDataDirect
 }
 
@@ -137,6 +140,9 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 		if err != nil {
 			return nil, err
 		}
+		if h.Representors = hasRepresentors(root, dir, len(nums)); h.Representors {
+			nums = nil
+		}
 		for _, s := range nums {
 			n, err := strconv.Atoi(s)
 			if err != nil || n < 1 || n > 255 {
@@ -154,6 +160,7 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 		}
 		out = append(out, h)
 	}
+	findUplinks(root, out)
 	findPlanes(root, out)
 	findSwitchManagers(root, out)
 	return out, nil
@@ -244,9 +251,15 @@ func readPort(root fs.FS, dir string, num int, tables bool) (Port, error) {
 	for _, i := range keys {
 		p.PKeys = append(p.PKeys, hex16(ReadAttr(root, dir, "pkeys/"+strconv.Itoa(i))))
 	}
+	p.GIDs, err = readGIDs(root, dir)
+	return p, err
+}
+
+// readGIDs returns the entries of a port's GID table that are in use.
+func readGIDs(root fs.FS, dir string) (gids []GID, err error) {
 	rows, err := listIndexes(root, path.Join(dir, "gids"))
 	if err != nil {
-		return p, err
+		return nil, err
 	}
 	for _, i := range rows {
 		s := strconv.Itoa(i)
@@ -255,10 +268,10 @@ func readPort(root fs.FS, dir string, num int, tables bool) (Port, error) {
 			continue // an empty entry reads as zeros, or fails on some kernels
 		}
 		// Reading gid_attrs/types of an unused entry fails with EINVAL, which is not a fault.
-		p.GIDs = append(p.GIDs, GID{Index: i, Raw: a.As16(), Addr: a.Unmap(), Type: ReadAttr(root, dir, "gid_attrs/types/"+s),
+		gids = append(gids, GID{Index: i, Raw: a.As16(), Addr: a.Unmap(), Type: ReadAttr(root, dir, "gid_attrs/types/"+s),
 			Netdev: ReadAttr(root, dir, "gid_attrs/ndevs/"+s)})
 	}
-	return p, nil
+	return gids, nil
 }
 
 // listIndexes returns the sorted numbers that name the files of a table.

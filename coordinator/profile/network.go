@@ -162,7 +162,8 @@ func typicalNetwork(all []record.Network) record.Network {
 	return n
 }
 
-// downOnAll returns the data NICs that are down on every node. On a single node, fewer than half are taken as dead, not as uncabled.
+// downOnAll returns the data NICs that are down on every node. On a single node, one or fewer than half are taken as dead, not
+// as uncabled.
 func downOnAll(nodes []record.Topology) (names []string) {
 	count := map[string]int{}
 	for i := range nodes {
@@ -172,8 +173,7 @@ func downOnAll(nodes []record.Topology) (names []string) {
 			}
 		}
 	}
-	isIdle := func(x record.NIC) bool { return !x.Works() }
-	if len(nodes) == 1 && len(names) < len(slices.DeleteFunc(slices.Clone(nodes[0].NICs), isIdle)) {
+	if len(nodes) == 1 && len(names) < max(2, sliceutil.Count(nodes[0].NICs, record.NIC.Works)) {
 		return nil
 	}
 	return names

@@ -67,6 +67,8 @@ func TestPortsOfMostNodes(t *testing.T) {
 		{"most ports are slow", "huh", "3 200 []"},
 		{"ports without a rate", "zzu", "3 400 []"},
 		{"half of a single node's ports are uncabled", "duduo", "2 400 [0 2]"},
+		{"one port of two is no pattern", "du", "2 400 []"},
+		{"unless two nodes agree", "du du", "1 400 [0]"},
 		{"down on all nodes", "dduuu duuuu", "4 400 [0]"},
 		{"the better half", "uu hhh", "2 400 []"},
 		{"the majority", "hh uu hh", "2 200 []"},

@@ -57,7 +57,8 @@ func (n *NICs) uncabledIn(t record.Topology, isAlone bool) (own uncabledNICs) {
 			own.nics = append(own.nics, x)
 		}
 	}
-	own.doubtful = ports > n.Count || isAlone && len(own.nics) < len(cards)
+	wasInUse := slices.ContainsFunc(own.nics, func(x record.NIC) bool { return x.WasInUse })
+	own.doubtful = ports > n.Count || isAlone && len(own.nics) < len(cards) || wasInUse
 	return own
 }
 

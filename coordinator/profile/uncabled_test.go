@@ -12,7 +12,7 @@ import (
 	"busbw/reports/record"
 )
 
-// Each letter is a NIC of 400 Gb/s: up, down, named and down, a stand-in, or other.
+// Each letter is a NIC of 400 Gb/s: up, down, lost (down after it was in use), named and down, a stand-in, or other.
 func TestProfileCountsDataPorts(t *testing.T) {
 	for _, c := range []struct {
 		nics            string
@@ -20,6 +20,7 @@ func TestProfileCountsDataPorts(t *testing.T) {
 		hardware, ports record.Verdict
 	}{
 		{"udududud", 1, 4, record.Pass, record.Pass},
+		{"udududul", 1, 4, record.Pass, record.Warn},
 		{"udududud", 1, 5, record.Fail, record.Fail},
 		{"udududdd", 1, 4, record.Fail, record.Fail},
 		{"uuududud", 1, 4, record.Pass, record.Warn},
@@ -35,9 +36,9 @@ func TestProfileCountsDataPorts(t *testing.T) {
 		found := []record.Finding{{ID: findingid.Memlock, Node: "a", Verdict: record.Pass}}
 		for i, letter := range c.nics {
 			n := record.NIC{Name: fmt.Sprint("mlx5_", i), PCI: fmt.Sprintf("0000:%02d:00.%d", i/c.perCard, i%c.perCard), RDMA: true,
-				Up: new(true), Gbps: new(400.0), Role: record.RoleData, Named: letter == 'n'}
+				Up: new(true), Gbps: new(400.0), Role: record.RoleData, Named: letter == 'n', WasInUse: letter == 'l'}
 			switch letter {
-			case 'd', 'n':
+			case 'd', 'l', 'n':
 				n.Up, n.Gbps = new(false), nil
 				found = append(found,
 					record.Finding{ID: findingid.RDMAPortState, Node: "a", Verdict: record.Fail,

@@ -80,6 +80,8 @@ type NIC struct {
 	Role    NICRole `json:"role,omitempty"`     // absent in saved output, and before release 0.5
 	Named   bool    `json:"named,omitempty"`    // NCCL_IB_HCA names it in full, so it must be up
 	MaxGbps float64 `json:"max_gbps,omitempty"` // highest port rate of its chip, of which slower models may exist
+	// WasInUse means that a data port of it is down, but has an address or has had a link.
+	WasInUse bool `json:"was_in_use,omitempty"`
 	// PathGbps is the raw rate of the slowest PCIe link on the way to its nearest GPU, or else to the CPU. The functions
 	// of a card share it.
 	PathGbps float64 `json:"pcie_path_gbps,omitempty"`

@@ -218,6 +218,10 @@ func TestFlaggedComponents(t *testing.T) {
 		return fmt.Sprintf("CA 'mlx5_%d'\n CA type: MT%d\n Node GUID: 0x%016x\n System image GUID: 0x%x\n Port 1:\n  State: %s\n"+
 			"  Physical state: LinkUp\n  Port GUID: 0x%016[3]x\n  Link layer: InfiniBand\n", n, kind, guid, image, state)
 	}
+	twoLanes := func(c2c string) string {
+		return "GPU 00000002:81:00.0\n    Product Name : NVIDIA Graphics Device\n    GPU C2C Mode : " + c2c + "\n    PCI\n      GPU Link Info\n" +
+			"        PCIe Generation\n          Max : 6\n          Current : 6\n        Link Width\n          Max : 16x\n          Current : 2x\n"
+	}
 	physical := ca(0, 4123, 1, 1, "Active")
 	for name, c := range map[string]struct{ text, want string }{
 		"commented out":   {"# export NCCL_IB_DISABLE=1\n" + none, "warn /No device found"},
@@ -245,6 +249,8 @@ func TestFlaggedComponents(t *testing.T) {
 		"only the switch":   {dcgmStatus("U U", "U U", "D D"), "warn /NVSwitch 1"},
 		"a disabled switch": {dcgmStatus("U X", "U U", "X X"), "warn /NVSwitch 1; unknown /GPU 0; unknown /GPU 1"},
 		"a switch is gone":  {dcgmStatus("U D", "U U", "U U", "U U"), "warn /NVSwitches; unknown /GPU 0; unknown /GPU 1"},
+		"C2C, unknown name": {twoLanes("Enabled"), "warn /GPU 0002:81:00.0"},
+		"without C2C":       {twoLanes("Disabled"), "fail /GPU 0002:81:00.0"},
 		"idle functions":    {physical + ca(1, 4124, 0, 1, "Down") + ca(2, 4124, 0, 1, "Down"), ""},
 		"idle interface": {"0000:41:00.0 mlx5_0 (MT4129 - X) fw 28.1 port 1 (ACTIVE) ==> eth0 (Up)\n" +
 			"0000:41:01.2 mlx5_1 (MT4126 - NA) fw 28.1 port 1 (DOWN  ) ==> eth1 (Down)\n", ""},

@@ -17,9 +17,10 @@ import (
 
 // readCableCounters reads the physical interfaces of a RoCE port. Its RDMA device does not count the errors of the cable.
 func (s *snapshot) readCableCounters(port judge.Counters, h rdma.HCA, p rdma.Port) (out []judge.Counters) {
+	isVirtual := s.isVirtual(h) && len(p.Bond.Members) == 0 // the members are the host's own interfaces
 	for _, link := range s.physicalInterfaces(h, p) {
 		c := judge.Counters{Origin: judge.Origin(link.Name), Subject: port.Subject + " interface " + link.Name, Device: port.Device,
-			Ethernet: true, Gbps: link.Gbps, Before: judge.CableCounters(s.readInterfaceCounters(link.Name), s.isVirtual(h))}
+			Ethernet: true, Gbps: link.Gbps, Before: judge.CableCounters(s.readInterfaceCounters(link.Name), isVirtual)}
 		if len(c.Before) > 0 {
 			out = append(out, c)
 		}

@@ -9,6 +9,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/worker/capture/logs"
 )
 
@@ -21,7 +22,8 @@ func (s *snapshot) keepDataPorts() {
 		s.sorted = s.machine.DataPorts(s.Root, s.ncclValue(ncclenv.CheckedHCA))
 	}
 	for _, h := range s.machine.HCAs {
-		if data := s.sorted.Restrict(h); len(data.Ports) > 0 || len(h.Ports) == 0 { // a partial copy may lack the ports
+		isPartialCopy := len(h.Ports) == 0 && !h.Representors
+		if data := s.sorted.Restrict(h); len(data.Ports) > 0 || isPartialCopy {
 			s.hcas = append(s.hcas, data)
 		}
 	}
@@ -45,11 +47,17 @@ func (s *snapshot) withoutOtherPorts(log string) string {
 }
 
 // checkOtherPorts names the ports that no other check sees, and warns if one of them may be a data port, or used as one.
-func checkOtherPorts(s *snapshot) []record.Finding {
-	if len(s.sorted.Other) == 0 {
-		return nil
+func checkOtherPorts(s *snapshot) (out []record.Finding) {
+	if len(s.sorted.Other) > 0 {
+		out = append(out, newFinding(findingid.OtherPorts, "not judged", record.NA, rdma.DescribePorts(s.sorted.Other)))
 	}
-	out := []record.Finding{newFinding(findingid.OtherPorts, "not judged", record.NA, rdma.DescribePorts(s.sorted.Other))}
+	if lost := sliceutil.Filter(s.sorted.Down, func(r rdma.Rail) bool { return r.WasInUse(s.Root) }); len(lost) > 0 {
+		f := newFinding(findingid.OtherPorts, "ports that were in use", record.Warn,
+			rdma.DescribePorts(lost)+": not judged, but each has an address or has had a link")
+		f.Want, f.Remedy = "up", "check their cables and switch ports; if they carry no data of jobs, name the data ports in NCCL_IB_HCA"
+		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.CheckedHCA), "not set"))
+		out = append(out, f)
+	}
 	if len(s.sorted.Guessed) > 0 {
 		f := newFinding(findingid.OtherPorts, "data ports", record.Warn,
 			"busbw had to guess between equal NICs by rate and PCI address, and left out "+rdma.DescribePorts(s.sorted.Guessed))
@@ -57,7 +65,7 @@ func checkOtherPorts(s *snapshot) []record.Finding {
 		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.CheckedHCA), "not set"))
 		out = append(out, f)
 	}
-	if len(s.sorted.Rivals) > 0 && !ncclenv.DisablesRDMA(s.ncclValue(ncclenv.CheckedIBDisable)) {
+	if s.sorted.HasRivals() && !ncclenv.DisablesRDMA(s.ncclValue(ncclenv.CheckedIBDisable)) {
 		out = append(out, s.rivalFinding())
 	}
 	return out

@@ -275,3 +275,65 @@ func TestStorageAdapterThatNCCLMayUse(t *testing.T) {
 		}
 	}
 }
+
+// Each sign of use is enough for a warning about a port that is left out and down.
+func TestALostPortThatIsLeftOut(t *testing.T) {
+	const (
+		port    = "infiniband/mlx5_10/ports/1/"
+		roce    = port + "link_layer: Ethernet"
+		address = port + "gids/3: 0000:0000:0000:0000:0000:ffff:0a01:0203"
+	)
+	for _, c := range []struct {
+		name, list string
+		files      []string
+		warns      bool
+	}{
+		{"never cabled", "", []string{roce, port + "gids/0: fe80::1", port + "counters/link_downed: 0", "net/e/carrier_up_count: 0",
+			"net/e/carrier_down_count: 1"}, false},
+		{"it had a carrier", "", []string{roce, "net/e/carrier_up_count: 1"}, true},
+		{"its link went down", "", []string{port + "counters/link_downed: 1"}, true},
+		{"it has an address", "", []string{roce, address, "net/e/carrier_up_count: 0"}, true},
+		{"the GID of InfiniBand", "", []string{port + "gids/0: fec0::1"}, false},
+		{"the GID of iWARP", "", []string{roce, port + "gids/0: b496:91aa:bb01::", "infiniband/mlx5_10/node_type: 4: RNIC"}, false},
+		{"the other port had a carrier", "", []string{"net/e/carrier_up_count: 1", "net/e/dev_port: 1",
+			"infiniband/mlx5_10/ports/2/state: 4: ACTIVE"}, false},
+		{"it is up again", "", []string{port + "counters/link_downed: 1", port + "state: 4: ACTIVE"}, false},
+		{"an idle virtual function", "", []string{"net/e/carrier_up_count: 1", "physfn -> ../0000:07:00.0"}, false},
+		{"a prefix selects it", "mlx5", []string{roce, address}, true},
+		{"the data ports are named", "=mlx5_0,mlx5_1", []string{roce, address}, false},
+	} {
+		b := h100Board()
+		b.nic(b.root(9), "0000:91:00.0", "mlx5_10", 100)
+		b.unplug(b.root(9), "0000:91:00.0", "mlx5_10")
+		for _, line := range c.files {
+			b.put("%s/0000:91:00.0/%s", b.root(9), line)
+		}
+		found := findingsAbout(t, b, withHCA(c.list), findingid.OtherPorts)
+		if warns := len(found) == 1 && found[0].Verdict == record.Warn && strings.Contains(found[0].Got, "mlx5_10:1"); warns != c.warns {
+			t.Errorf("%s: %+v", c.name, found)
+		}
+	}
+}
+
+// A nearer port of the front end is not a GPU's NIC, even if all data ports are down.
+func TestGPUsArePairedWithDataPorts(t *testing.T) {
+	b := &board{gts: "32.0"}
+	for i := range 2 {
+		b.gpu(b.root(i), fmt.Sprintf("0000:%x1:00.0", i), "NVIDIA L40S")
+	}
+	b.nic(b.root(2), "0000:21:00.0", "data", 400)
+	b.nic(b.root(3), "0000:31:00.0", "front", 100)
+	for _, isDown := range []bool{false, true} {
+		if isDown {
+			b.unplug(b.root(2), "0000:21:00.0", "data")
+			b.put("%s/0000:21:00.0/infiniband/data/ports/1/counters/link_downed: 1", b.root(2))
+		}
+		topology := b.node(t).TopologyWith(withHCA("=data").Settings)
+		if len(topology.Use) != 2 || !slices.Equal(topology.Use[0].NICs, []int{0}) || !slices.Equal(topology.Use[1].NICs, []int{0}) {
+			t.Errorf("down: %t: %+v", isDown, topology.Use)
+		}
+		if topology.NICs[0].WasInUse != isDown {
+			t.Errorf("down: %t: %+v", isDown, topology.NICs[0])
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -44,7 +45,34 @@ func checkBareNICs(s *snapshot) (out []record.Finding) {
 		}
 		out = append(out, f)
 	}
+	for _, h := range s.machine.OnlyRepresentors {
+		if !s.isUncabledSecondPort(h) {
+			out = append(out, s.switchdevFinding(h))
+		}
+	}
 	return out
+}
+
+// isUncabledSecondPort reports whether a physical function has no link, on a card whose other function has an RDMA port.
+func (s *snapshot) isUncabledSecondPort(h rdma.HCA) bool {
+	isOnCard := func(o rdma.HCA) bool { return len(o.Ports) > 0 && cardOf(cmp.Or(o.Physical, o.PCI)) == cardOf(h.PCI) }
+	return slices.ContainsFunc(s.machine.HCAs, isOnCard) && !s.hasInterfaceUp(h.PCI)
+}
+
+// switchdevFinding judges a NIC that has only representors. It fails if NICs of its model are data NICs, or the GPUs have no other.
+func (s *snapshot) switchdevFinding(h rdma.HCA) record.Finding {
+	f := newFinding(findingid.NICDriver, "NIC "+h.PCI, record.Warn,
+		"it is in switchdev mode, and no virtual function has an RDMA device; "+h.Name+" has only representors")
+	f.Device, f.Want = record.Device{PCI: h.PCI}, "a virtual function in /sys/class/infiniband"
+	f.Evidence = evidence("/sys/class/infiniband/"+h.Name+"/ports/1/cap_mask", "0x00000000")
+	f.Remedy = "if it should carry data, create a virtual function (sriov_numvfs), and see that its driver starts (dmesg)"
+	isOfModel := func(data rdma.HCA) bool {
+		return topo.ReadDevice(s.Root, cmp.Or(data.Physical, data.PCI)).ID == topo.ReadDevice(s.Root, h.PCI).ID && data.Board == h.Board
+	}
+	if slices.ContainsFunc(s.hcas, isOfModel) || len(s.hcas) == 0 && len(s.GPUs) > 0 {
+		f.Verdict = record.Fail
+	}
+	return f
 }
 
 // isPlainEthernet reports whether a NIC without RDMA device works as an Ethernet NIC, and nothing suggests that it is

@@ -69,6 +69,10 @@ func (s *snapshot) hasLink(address string) bool {
 			return r.Port.HasLink() && sliceutil.All(r.Port.Bond.Members, func(m rdma.Member) bool { return m.Up })
 		})
 	}
+	return s.hasInterfaceUp(address)
+}
+
+func (s *snapshot) hasInterfaceUp(address string) bool {
 	dir := path.Join(pciDir, address, "net")
 	return slices.ContainsFunc(s.listDir(dir), func(name string) bool { return s.readValue(dir, name+"/operstate") == "up" })
 }

@@ -13,7 +13,6 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )
@@ -105,32 +104,17 @@ func checkPKeys(s *snapshot) []record.Finding {
 
 func (s *snapshot) gidTables() []judge.GIDs {
 	var out []judge.GIDs
-	chosen, addressed := s.ncclSetting(ncclenv.CheckedGIDIndex), s.addressedFunctions()
+	chosen := s.ncclSetting(ncclenv.CheckedGIDIndex)
 	for h, p := range rdma.AllPorts(s.hcas) {
 		// Only InfiniBand and RoCE have a choice of GIDs. That of iWARP is a MAC address, and EFA has no link layer.
 		if p.State == rdma.PortActive && !h.IWARP && p.LinkLayer != naming.UnknownLayer {
 			out = append(out, judge.GIDs{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d",
 				h.Name, p.Num)), Node: s.Name,
 				Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Ethernet: p.LinkLayer == naming.Ethernet,
-				Device: portOf(h, p), Rows: p.GIDs, Chosen: chosen, Setting: s.ncclValue, Addressed: addressed})
+				Device: portOf(h, p), Rows: p.GIDs, Chosen: chosen, Setting: s.ncclValue})
 		}
 	}
 	return out
-}
-
-// addressedFunctions returns the virtual functions of the data NICs that have a routable address, as a value of NCCL_IB_HCA. Some
-// clouds give a rail's address only to those.
-func (s *snapshot) addressedFunctions() string {
-	var names []string
-	for _, r := range s.sorted.Other {
-		isItsNIC := func(h rdma.HCA) bool { return cardOf(h.PCI) == cardOf(r.HCA.Physical) }
-		isOfDataNIC := r.HCA.Physical != "" && slices.ContainsFunc(s.hcas, isItsNIC)
-		best, err := judge.GIDs{Ethernet: true, Rows: r.Port.GIDs}.Best()
-		if isOfDataNIC && r.Port.LinkLayer == naming.Ethernet && err == nil && !best.Addr.IsLinkLocalUnicast() {
-			names = textfmt.AppendUnique(names, r.HCA.Name)
-		}
-	}
-	return strings.Join(names, ",")
 }
 
 func checkGIDs(s *snapshot) []record.Finding {

@@ -34,21 +34,13 @@ func TestChecksReadOnlyTheListedVariables(t *testing.T) {
 	}
 }
 
-func TestAnAddressOnlyOnTheVirtualFunction(t *testing.T) {
-	machine := "sys/bus/pci/devices/0000:03:00.4/physfn -> ../0000:03:00.0\nsys/class/infiniband/vf0/device/physfn -> ../0000:03:00.0\n"
-	for name, function := range map[string]string{"rail0": "0", "vf0": "4"} {
-		for _, line := range []string{"device/uevent: PCI_SLOT_NAME=0000:03:00." + function, "ports/1/state: 4: ACTIVE",
-			"ports/1/link_layer: Ethernet", "ports/1/gids/0: fe80::1", "ports/1/gid_attrs/types/0: RoCE v2"} {
-			machine += "sys/class/infiniband/" + name + "/" + line + "\n"
-		}
+func TestAPortWithoutAnAddressMayNotBeTheDataPort(t *testing.T) {
+	machine := ""
+	for _, line := range []string{"state: 4: ACTIVE", "link_layer: Ethernet", "gids/0: fe80::1", "gid_attrs/types/0: RoCE v2"} {
+		machine += "sys/class/infiniband/rail0/ports/1/" + line + "\n"
 	}
-	const address = "sys/class/infiniband/vf0/ports/1/gids/1: fd00::1\nsys/class/infiniband/vf0/ports/1/gid_attrs/types/1: RoCE v2"
-	for text, want := range map[string]string{machine: "name them in NCCL_IB_HCA", machine + address: "set NCCL_IB_HCA=vf0;"} {
-		if f := checkGIDs(takeSnapshot(parseMachine(t, text), Options{}))[0]; f.Verdict != record.Warn || !strings.Contains(f.Remedy, want) {
-			t.Errorf("%+v, expected %q", f, want)
-		}
-	}
-	if f := checkGIDs(takeSnapshot(parseMachine(t, machine+address), withHCA("vf0")))[0]; f.Verdict != record.Pass {
-		t.Errorf("after the fix: %+v", f)
+	f := checkGIDs(takeSnapshot(parseMachine(t, machine), Options{}))[0]
+	if f.Verdict != record.Warn || !strings.Contains(f.Remedy, "name them in NCCL_IB_HCA") {
+		t.Errorf("%+v", f)
 	}
 }

@@ -10,18 +10,25 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// memberStates judges each member of an active port's bond as a link.
+// memberStates judges each member of an active port's bond as a link. A virtual function stays active without its uplinks.
 func memberStates(p Port) (out []record.Finding) {
 	if !p.isActive() {
 		return nil
 	}
+	kind, whole, file := "member", "bond", "bonding_slave"
+	if p.Bond.Uplinks {
+		kind, whole, file = "uplink", "NIC", "operstate"
+		if len(p.Bond.Members) > 1 {
+			kind = "plane"
+		}
+	}
 	for _, m := range p.Bond.Members {
-		f := record.Finding{ID: findingid.RDMAPortState, Node: p.Node, Subject: p.Subject() + " member " + m.Name, Device: p.device(),
+		f := record.Finding{ID: findingid.RDMAPortState, Node: p.Node, Subject: p.Subject() + " " + kind + " " + m.Name, Device: p.device(),
 			Verdict: record.Pass, Got: memberState(m), Want: "up",
-			Evidence: []record.Evidence{{From: "/sys/class/net/" + m.Name + "/bonding_slave", Value: memberState(m)}}}
+			Evidence: []record.Evidence{{From: "/sys/class/net/" + m.Name + "/" + file, Value: memberState(m)}}}
 		switch {
 		case !m.Up:
-			f.Verdict, f.Got = record.Fail, "down: the bond has lost this link's bandwidth"
+			f.Verdict, f.Got = record.Fail, "down: the "+whole+" has lost this link's bandwidth"
 			f.Remedy = "enable it (ip link set " + textfmt.ShellQuote(m.Name) + " up); if it stays down, check the cable and the switch port"
 			if p.Bond.Failover {
 				f.Verdict, f.Got = record.Warn, "down: the bond keeps its rate, but cannot fail over to this link"

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"slices"
+	"strings"
 
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -50,6 +51,15 @@ func dataDirectACS(devices []PCI) map[string]uint16 {
 	return want
 }
 
+// showsOnlyNICs reports whether a listing lacks the GPUs because it selects the NICs' vendor (lspci -d 15b3:). Its bridges are then the
+// NICs' own, some of whose ACS bits data-direct requires.
+func showsOnlyNICs(devices []PCI) bool {
+	has := func(kind Kind) bool { return slices.ContainsFunc(devices, func(d PCI) bool { return d.Kind == kind }) }
+	isForeignBridge := func(d PCI) bool { return d.Kind == Bridge && !strings.Contains(d.Name, "Mellanox") }
+	hasDataDirect := slices.ContainsFunc(devices, func(d PCI) bool { return d.DataDirect })
+	return !has(GPU) && (hasDataDirect || has(NIC) && has(Bridge) && !slices.ContainsFunc(devices, isForeignBridge))
+}
+
 // ACS judges the ACS settings of bridges on a machine with these devices. Only a bridge on a path that turns in a PCIe switch
 // can redirect it. If a part of the tree is unknown, any bridge but a root port may be.
 func ACS(bridges, devices []PCI, paths []DataPath) []record.Finding {
@@ -58,7 +68,7 @@ func ACS(bridges, devices []PCI, paths []DataPath) []record.Finding {
 	hasGPUDirect := func(g PCI) bool { return !hardware.GPUOf(g.Name).Has(hardware.NoGPUDirect) }
 	hasPeerTraffic := len(gpus) == 0 || slices.ContainsFunc(gpus, hasGPUDirect)
 	onC2C, required := slices.ContainsFunc(gpus, PCI.OnC2C), dataDirectACS(devices)
-	isKnown := isWholeTree(devices)
+	isKnown, onlyNICs := isWholeTree(devices), showsOnlyNICs(devices)
 	lacksPath := slices.ContainsFunc(gpus, func(g PCI) bool { return len(g.Path) == 0 })
 	for i, b := range bridges {
 		f, turns := &out[i], lacksPath && !b.Root || turnsAt(paths, b.Addr)
@@ -71,6 +81,9 @@ func ACS(bridges, devices []PCI, paths []DataPath) []record.Finding {
 				f.Verdict, f.Remedy = record.Fail, "set the ACS bits at boot (rdma_topo write-grub-acs), reboot, and confirm them (rdma_topo check)"
 			}
 		case f.Verdict == record.Pass:
+		case onlyNICs:
+			f.Verdict, f.Want, f.Remedy = record.Unknown, "", "list all devices, with the GPUs: sudo lspci -vv"
+			f.Got = formatACS(*b.ACS) + ": only NICs are listed, and the GPUs' places decide whether these bits harm or are required"
 		case !hasPeerTraffic:
 			f.Verdict, f.Want, f.Remedy = record.NA, "", ""
 			f.Got = formatACS(*b.ACS) + ": harmless, as these GPUs have no GPUDirect"

@@ -41,6 +41,7 @@ func TestACSByThePlaceOfABridge(t *testing.T) {
 	const on = 0x1d // as Linux sets it with an IOMMU
 	gpu, nic := pciAt(GPU, "r/u/a/g"), pciAt(NIC, "r/u/b/n")
 	geforce := changed(pciAt(GPU, "r/u/c/h"), func(d *PCI) { d.Name = "GeForce" })
+	ownBridge := changed(pciAt(Bridge, "u/b"), func(d *PCI) { d.Name = "PCI bridge: Mellanox Technologies Device 197c" })
 	switched, apart := tree(gpu, nic), tree(gpu, pciAt(NIC, "s/v/b/n"))
 	grace, direct := tree(c2cGPUAt("r/u/a/g"), nic), tree(c2cGPUAt("r/u/a/v/c/g"), dataDirectAt("r/u/b/f"))
 	checkRules(t, "pcie-acs", []ruleCase{
@@ -60,6 +61,10 @@ func TestACSByThePlaceOfABridge(t *testing.T) {
 		{"one GPU has GPUDirect", at("r/u/a", on, tree(geforce, gpu, nic)), "fail"},
 
 		{"no GPU is known", at("r/u/c", on, tree(nic)), "fail"},
+		{"only the NICs' vendor is listed", at("u/b", on, []PCI{ownBridge, pciAt(NIC, "u/b/n")}), "unknown: lspci, !setpci"},
+		{"there, ACS is off", at("u/b", 0, []PCI{ownBridge, pciAt(NIC, "u/b/n")}), "pass"},
+		{"that vendor's switch with a GPU", at("u/b", on, []PCI{ownBridge, pciAt(NIC, "u/b/n"), pciAt(GPU, "u/a/g")}), "fail"},
+		{"a data-direct function without its GPU", at("r/u/b", 0x19, tree(dataDirectAt("r/u/b/f"))), "unknown: lspci, !setpci"},
 		{"no NIC is known", at("r/u/c", on, tree(gpu)), "fail"},
 		{"a root port of such a tree", at("s", on, tree(gpu)), "warn"},
 		{"a GPU's root port is unknown", at("r/u/c", on, tree(pciAt(GPU, "t/g"), nic)), "fail"},

@@ -8,7 +8,6 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // GIDs is the GID table of a port, without its empty entries.
@@ -20,7 +19,7 @@ type GIDs struct {
 	Rows          []rdma.GID
 	Chosen        int                          // the job's NCCL_IB_GID_INDEX; −1 if unknown
 	Setting       func(ncclenv.Checked) string // returns the job's value of an NCCL variable, or ""; may be nil
-	Addressed     string                       // virtual functions of the node's data NICs that have an address: "mlx5_4,mlx5_5"
+
 }
 
 // entry returns the GID at an index.
@@ -57,7 +56,7 @@ func GIDTable(t GIDs) []record.Finding {
 	best, err := t.Best()
 	if err != nil {
 		f.Verdict, f.Got = record.Fail, "no GID: the network interface has no address"
-		f.Remedy = t.orOtherPorts("assign an address to the port's interface and bring it up")
+		f.Remedy = "assign an address to the port's interface and bring it up" + orOtherPorts
 		return []record.Finding{f}
 	}
 	f.Got = "index " + best.String()
@@ -66,7 +65,7 @@ func GIDTable(t GIDs) []record.Finding {
 	case best.Addr.IsLinkLocalUnicast():
 		f.Verdict = record.Warn
 		f.Got += ": link-local, not routable"
-		f.Remedy = t.orOtherPorts("assign an IPv4 address to the interface; link-local GIDs reach only the local segment")
+		f.Remedy = "assign an IPv4 address to the interface; link-local GIDs reach only the local segment" + orOtherPorts
 	case best.Version() == 1:
 		f.Verdict = record.Warn
 		f.Got += ": RoCE v1, not routable"
@@ -86,13 +85,7 @@ func GIDTable(t GIDs) []record.Finding {
 }
 
 // orOtherPorts extends the remedy for a port without an address, which may not be meant to carry data.
-func (t GIDs) orOtherPorts(remedy string) string {
-	if t.Addressed == "" {
-		return remedy + "; if other ports carry the data, name them in NCCL_IB_HCA"
-	}
-	return "if the virtual functions that have an address carry the data, set NCCL_IB_HCA=" + textfmt.ShellQuote(t.Addressed) +
-		"; otherwise " + remedy
-}
+const orOtherPorts = "; if other ports carry the data, name them in NCCL_IB_HCA"
 
 // judgeAutomatic warns if NCCL selects an unroutable entry although best is routable. It does not fail, because a
 // job's environment may correct that.

@@ -25,7 +25,7 @@ func Inventory(root fs.FS, gpus []string) map[string]string {
 	var models, firmware []string
 	m := topo.ReadMachine(root, nil, rdma.Devices)
 	for _, h := range m.HCAs {
-		if !h.Switches && !m.IsSpare(h) {
+		if !h.Switches && !m.IsSpare(h) && h.EmbeddedSwitch == "" { // the representors' device has the NIC's model
 			model := strings.TrimSpace(hardware.NICOf(h.Type).Product + " " + h.Type)
 			if board := textfmt.Clean(h.Board, 200); board != "" {
 				model = strings.TrimSpace(model + " board " + board)

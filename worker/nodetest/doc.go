@@ -18,6 +18,11 @@
 // counters. busbw check must then pass. For three of them, so must the printed re-test and the last acceptance. The log
 // lines follow the drivers' formats, but no real repair was recorded.
 //
+// # Real machines
+//
+// Each file in testdata/machines describes a machine from a public source, with its data ports. TestRealMachines builds it, and compares
+// busbw's choice of ports and its verdicts with the description.
+//
 // # Small machines
 //
 // On SmallPlatforms, tests type what a new user would, and then each next command that busbw prints. All must succeed.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,16 +20,17 @@ func TestLinksOfAPort(t *testing.T) {
 		m.Put("sys/devices/virtual/net/bond1/bonding/mode", "active-backup 1")
 		member(m, "bonding_slave/state", "backup")
 	}
-	plane := func(m *Machine, file, text string) { m.Put(filepath.Dir(m.Port("mlx5_1"))+"/6/"+file, text) }
+	plane := func(m *Machine, plane int, file, text string) {
+		m.Put(m.Interface(uplinkOf("eth_r1", plane))+"/"+file, text)
+	}
 	unplug := func(m *Machine, port string) {
 		m.Put(port+"/state", "1: DOWN")
 		m.Put(port+"/phys_state", "3: Disabled")
 	}
-	planesDown := func(ports ...string) func(*Machine) {
+	planesDown := func(planes ...int) func(*Machine) {
 		return func(m *Machine) {
-			dir := filepath.Dir(m.Port("mlx5_1"))
-			for _, port := range ports {
-				unplug(m, dir+"/"+port)
+			for _, p := range planes {
+				plane(m, p, "operstate", "down")
 			}
 		}
 	}
@@ -48,9 +48,9 @@ func TestLinksOfAPort(t *testing.T) {
 		{"member flaps", "h800-bonded", "0", func(m *Machine) { member(m, "bonding_slave/link_failure_count", "200") }, "warn 200 times"},
 		{"all members down", "h800-bonded", "0", func(m *Machine) { unplug(m, m.Port("mlx5_1")) }, "fail mlx5_1 port 1"},
 		{"planes", "b300-planes", "800", func(*Machine) {}, ""},
-		{"plane slow", "b300-planes", "0", func(m *Machine) { plane(m, "rate", "100 Gb/sec (1X NDR)") }, "fail mlx5_1 port 6"},
-		{"plane down", "b300-planes", "0", planesDown("6"), "fail mlx5_1 port 6"},
-		{"all planes down", "b300-planes", "0", planesDown("3", "6", "9", "12"), "fail mlx5_1 port 6"},
+		{"plane slow", "b300-planes", "0", func(m *Machine) { plane(m, 2, "speed", "100000") }, "fail eth_r1_p2 100 Gb/s"},
+		{"plane down", "b300-planes", "0", planesDown(1), "fail plane eth_r1_p1"},
+		{"all planes down", "b300-planes", "0", planesDown(0, 1, 2, 3), "fail plane eth_r1_p3"},
 	} {
 		m := New(platform(c.platform), 1)
 		c.plant(m)
@@ -97,14 +97,25 @@ func TestBonds(t *testing.T) {
 	}
 }
 
-// The second node has its planes in the opposite order. The fake joins only ports with the same P_Key.
+// Each plane has a PCI function and an RDMA device of its own. The second node has them in the opposite order. The fake joins only ports
+// with the same P_Key.
 func TestPlanesInAnotherOrder(t *testing.T) {
 	t.Parallel()
-	machines := []*Machine{New(&planesB300, 1), New(&planesB300, 2)}
+	p, card := planesB300, planes200
+	card.Board = "MT_0000001167" // not in switchdev mode
+	p.Slots, p.Files = slices.Clone(p.Slots), nil
+	for k := range p.Slots {
+		adapter := strings.TrimSuffix(p.Slots[k].NICs[0].PCI, "0")
+		p.Slots[k].NICs = nil
+		for i := range 4 {
+			p.Slots[k].NICs = append(p.Slots[k].NICs, NIC{fmt.Sprint("mlx5_", 4*k+i), fmt.Sprint(adapter, i), fmt.Sprint("eth", 4*k+i), card})
+		}
+	}
+	machines := []*Machine{New(&p, 1), New(&p, 2)}
 	for n, m := range machines {
 		for k := range 8 {
 			for i := range 4 {
-				port, plane := fmt.Sprintf("%s/%d", filepath.Dir(m.Port(fmt.Sprint("mlx5_", k))), 3*i+3), []int{i, 3 - i}[n]
+				port, plane := m.Port(fmt.Sprint("mlx5_", 4*k+i)), []int{i, 3 - i}[n]
 				m.Put(port+"/pkeys/0", fmt.Sprintf("%#x", 0x8001+plane))
 				m.Put(port+"/gids/3", fmt.Sprintf("0000:0000:0000:0000:0000:ffff:0a02:%02x%02x", plane, 16*n+k+1))
 			}

@@ -38,6 +38,9 @@ func New(p *Platform, n int) *Machine {
 	for _, s := range p.Slots {
 		k = m.addSlot(s, n, k)
 	}
+	if p.addDevices != nil {
+		p.addDevices(m, n)
+	}
 	m.addDrivers()
 	m.addModel()
 	for name, text := range p.Files {

@@ -66,8 +66,6 @@ func comparisons() []comparison {
 	}
 	special := map[string]comparison{
 		"hgx-h100-4nic": {differs: sharedPorts},
-		// With several active ports on one of these devices, NCCL 2.32 ends with "Inconsistent rail/plane".
-		"b300-planes": {env: "NCCL_IB_HCA=mlx5:3"},
 	}
 	for _, p := range slices.Concat(Platforms(), FieldPlatforms()) {
 		if !p.GPU.AMD && p != &gb200 {

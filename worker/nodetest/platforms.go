@@ -22,6 +22,8 @@ type Platform struct {
 	DataDirect bool              // a NIC is on its slot's switch only with its data-direct function
 	Hidden     []string          // GPUs by address, and RDMA devices by name, that the process was not given
 	Finish     func(*Machine)    // adds what the other fields cannot describe; may be nil
+
+	addDevices func(m *Machine, n int) // adds a PCI tree that Slots cannot describe; may be nil
 }
 
 // CPU describes a machine's CPUs.
@@ -155,13 +157,14 @@ var bondedH800 = Platform{
 	Slots: hgxBoard(bonded200, "bond0", "bond1", "bond2", "bond3", "bond4", "bond5", "bond6", "bond7"),
 }
 
-// Each ConnectX-8 has twelve ports, of which four are in use (https://github.com/scitix/sichek/pull/98). The addresses,
-// and the GPU's device id, clock and memory size are made up.
+// Each ConnectX-8 is in switchdev mode, with three representors for each of four planes (https://github.com/scitix/sichek/pull/98).
+// The data ports are virtual functions. The names and addresses, and the GPU's device id, clock and memory size are made up.
 var planesB300 = Platform{
 	Name: "b300-planes", Title: "HGX B300, 8 × 4 planes of 200 Gb/s RoCE", Profile: "hgx-b300", Limit: "NVLink", CPU: xeon,
 	GPU: GPU{Product: b300Product, Device: 0x3182, CC: 103, MiB: 275040, Gen: 6, Watts: 1100, MHz: 2032,
 		Links: 18, MBps: 53125, RemoteEnd: "remote=2 link_pci=-"},
 	Slots: hgxBoard(planes200, "eth_r0", "eth_r1", "eth_r2", "eth_r3", "eth_r4", "eth_r5", "eth_r6", "eth_r7"),
+	Files: map[string]string{"etc/nccl.conf": "NCCL_IB_HCA=^roce_r"}, // NCCL cannot connect over representors
 }
 
 // The NVSwitches are not PCI devices. Four functions of a ConnectX-7 manage them, and have SW_MNG in their vital

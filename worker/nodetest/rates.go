@@ -101,8 +101,11 @@ func (m *Machine) addModel() {
 				add("header %d %d", nic, roceHeaderBytes)
 			}
 			gbits, _ := strconv.ParseFloat(strings.Fields(n.Rate)[0], 64) // every Card's rate starts with a number
-			if n.Card == bonded200 {
-				gbits *= 2 // the model has one link for both members
+			switch n.Card {                                               // the model has one link for all members or planes
+			case bonded200:
+				gbits *= 2
+			case planes200:
+				gbits *= 4
 			}
 			rate(partPort, nic, gbits/8)
 			rate(partNIC, nic, pcie[n.Gen])

@@ -275,7 +275,7 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail, warning stri
 		}
 		ports = append(ports, port)
 	}
-	if sorted := r.dataPorts(hcas, s); len(sorted.Rivals) > 0 {
+	if sorted := r.dataPorts(hcas, s); sorted.HasRivals() {
 		text, remedy := sorted.RivalWarning(s.HCA)
 		warning = text + "; " + remedy
 	}
@@ -322,7 +322,7 @@ func (r *runner) describePort(d *rdma.Device) launch.Rail {
 	} else {
 		out.GID = strings.TrimSuffix(fmt.Sprintf("%d v%d", d.GID.Index, d.GID.Version()), " v0") // 0: the version is unreadable
 	}
-	if bond := d.Rail.Port.Bond; !bond.Failover {
+	if bond := d.Rail.Port.Bond; !bond.Failover && !bond.Uplinks {
 		out.BondMembers = len(bond.Members)
 	}
 	if gb := d.Rail.Port.LineGbps() / 8; gb > 0 {

@@ -40,7 +40,8 @@ func (m Machine) DataPorts(root fs.FS, list string) rdma.NodePorts {
 	return rdma.DataPorts(m.allHCAs, GPUPlaces(root), parsed)
 }
 
-// SetRoles records what each RDMA device of t is used for. The rate of a data NIC becomes that of its data ports.
+// SetRoles records what each RDMA device of t is used for, and pairs the GPUs with the data NICs. The rate of a data NIC becomes
+// that of its data ports.
 func SetRoles(t *record.Topology, root fs.FS, list string) {
 	m := ReadMachine(root, t.GPUs, rdma.Devices)
 	ports, guest := m.DataPorts(root, list), IsGuest(root)
@@ -64,7 +65,10 @@ func SetRoles(t *record.Topology, root fs.FS, list string) {
 			n.PathGbps, n.TrainedDown = pathGbps(root, PhysicalFunction(root, h.PCI), t.GPUs)
 		}
 		setPorts(n, h)
+		isLost := func(r rdma.Rail) bool { return isOwn(r) && !r.Port.HasLink() && r.WasInUse(root) }
+		n.WasInUse = slices.ContainsFunc(ports.Data, isLost)
 	}
+	pairAndJudge(t, root)
 }
 
 // pathGbps returns the raw rate of the slowest PCIe link from a NIC to its nearest GPU, or 0 if it is unknown. The

@@ -21,6 +21,8 @@ type Machine struct {
 	Lost     []string // addresses of GPUs that are neither listed nor hidden
 	BareNICs []Device // RDMA NICs that have no RDMA device, and are not hidden
 
+	OnlyRepresentors []rdma.HCA // NICs in switchdev mode without a virtual function that has an RDMA device
+
 	allHCAs  []rdma.HCA // the hidden ones too
 	displays []string   // addresses of the GPUs that are not for computing
 }
@@ -54,14 +56,16 @@ func ReadMachine(root fs.FS, gpus []record.GPU, readHCAs func(fs.FS) ([]rdma.HCA
 		return m
 	}
 	for _, h := range all {
-		if h.Withheld {
-			m.Hidden = append(m.Hidden, record.HiddenDevice{Class: record.NICs, Name: h.Name, PCI: h.PCI, Why: notGiven})
-		} else {
+		switch {
+		case !h.Withheld || h.Representors: // no job needs the representors
 			m.HCAs = append(m.HCAs, h)
+		default:
+			m.Hidden = append(m.Hidden, record.HiddenDevice{Class: record.NICs, Name: h.Name, PCI: h.PCI, Why: notGiven})
 		}
 	}
 	m.allHCAs = all
 	m.sortBareNICs(root, all)
+	m.sortEmbeddedSwitches(root, all)
 	return m
 }
 
@@ -159,6 +163,25 @@ func (m *Machine) sortBareNICs(root fs.FS, all []rdma.HCA) {
 	}
 }
 
+// sortEmbeddedSwitches sorts the NICs in switchdev mode that have no RDMA device for a virtual function.
+func (m *Machine) sortEmbeddedSwitches(root fs.FS, all []rdma.HCA) {
+	for _, h := range all {
+		if !h.Representors || slices.ContainsFunc(all, func(o rdma.HCA) bool { return o.EmbeddedSwitch == h.Name }) {
+			continue
+		}
+		first, _ := fs.ReadLink(root, path.Join(pciDevices, h.PCI, "virtfn0")) // it may have none
+		hidden := record.HiddenDevice{Class: record.NICs, Name: h.Name, PCI: h.PCI, Why: notGiven}
+		switch function := path.Base(first); {
+		case first != "" && isForGuest(driverOf(root, function)):
+			hidden.Why = ofGuest
+		case first == "" || !hasUnlistedDevice(root, function):
+			m.OnlyRepresentors = append(m.OnlyRepresentors, h)
+			continue
+		}
+		m.Hidden = append(m.Hidden, hidden)
+	}
+}
+
 // HasBareNIC reports whether a machine that lists no RDMA device has an RDMA NIC, other than those of a guest or another namespace.
 func HasBareNIC(root fs.FS) bool {
 	var m Machine
@@ -182,7 +205,7 @@ func serves(root fs.FS, h rdma.HCA, address string) bool {
 		return true
 	}
 	masters, _ := fs.Glob(root, path.Join(pciDevices, address, "net/*/master"))
-	isJoint := len(h.Ports) > 1 || strings.Contains(h.Name, "bond") || len(masters) > 0
+	isJoint := len(h.Ports) > 1 || h.Representors || strings.Contains(h.Name, "bond") || len(masters) > 0
 	return isJoint && record.Device{PCI: own}.Card() == record.Device{PCI: address}.Card()
 }
 
@@ -204,10 +227,8 @@ func PhysicalFunction(root fs.FS, address string) string {
 	return address
 }
 
-// IsSpare reports whether h is a virtual function of a NIC that this process also has whole.
-func (m Machine) IsSpare(h rdma.HCA) bool {
-	return h.Physical != "" && slices.ContainsFunc(m.HCAs, func(o rdma.HCA) bool { return o.PCI == h.Physical })
-}
+// IsSpare reports whether h is a virtual function of a NIC for which this process has another device.
+func (m Machine) IsSpare(h rdma.HCA) bool { return slices.ContainsFunc(m.HCAs, h.YieldsTo) }
 
 // DescribeHidden names hidden devices: "GPU 0000:73:00.0 and NIC mlx5_4: not given to this process".
 func DescribeHidden(hidden []record.HiddenDevice) string {

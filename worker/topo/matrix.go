@@ -217,16 +217,17 @@ func oneCard(devices []Device, which []int) bool {
 }
 
 // assignNICs finds the nearest CPUs and NICs of each GPU. Equally near NICs are assigned in turn, so that GPUs
-// behind one switch do not all use its first NIC. A NIC that is down is used only if none is up.
+// behind one switch do not all use its first NIC. Only data NICs count if the roles are known, and one that is down only if none is up.
 func assignNICs(t record.Topology) (out []record.Affinity) {
 	taken := make([]int, len(t.NICs))
+	mayBeUp := func(nic record.NIC) bool { return nic.Up == nil || *nic.Up }
+	anyIsUp := slices.ContainsFunc(t.NICs, func(nic record.NIC) bool { return nic.Role != record.RoleOther && mayBeUp(nic) })
 	for g, gpu := range t.GPUs {
 		n := record.Affinity{GPU: g, CPUs: gpu.CPUs}
-		up := slices.ContainsFunc(t.NICs, func(nic record.NIC) bool { return nic.Up == nil || *nic.Up })
 		best := 0
 		for i, nic := range t.NICs {
 			w := t.Paths[g][len(t.GPUs)+i]
-			if w == Unknown || up && nic.Up != nil && !*nic.Up {
+			if w == Unknown || nic.Role == record.RoleOther || anyIsUp && !mayBeUp(nic) {
 				continue
 			}
 			switch r := distanceRank(w); {

@@ -40,14 +40,19 @@ func Read(name string, root fs.FS, gpus []record.GPU, noGPUs string) record.Topo
 	t.Bonds = findBonds(gpus)
 	t.Paths = buildMatrix(devices, t.Bonds)
 	t.Shared = findSharedBridges(devices, deviceNames(t), func(bridge string) Link { return ReadDevice(root, bridge).Now })
-	t.Use = assignNICs(t)
-	judged := t
-	if IsLoneGuestGPU(root, gpus) {
-		judged.GPUs = []record.GPU{gpus[0]}
+	pairAndJudge(&t, root)
+	return t
+}
+
+// pairAndJudge gives each GPU its NICs, and finds the anomalies.
+func pairAndJudge(t *record.Topology, root fs.FS) {
+	t.Use = assignNICs(*t)
+	judged := *t
+	if IsLoneGuestGPU(root, t.GPUs) {
+		judged.GPUs = []record.GPU{t.GPUs[0]}
 		judged.GPUs[0].NVLinks = nil
 	}
 	t.Odd = findAnomalies(judged)
-	return t
 }
 
 // setLink records what is known of a NIC's PCIe link.
@@ -100,6 +105,9 @@ func readNICs(root fs.FS, m Machine) (out []record.NIC, virtual int, why string)
 		why = m.HCAErr.Error()
 	}
 	for _, h := range m.HCAs {
+		if h.Representors {
+			continue
+		}
 		spare := m.IsSpare(h)
 		if spare && !slices.ContainsFunc(h.Ports, func(p rdma.Port) bool { return p.State == rdma.PortActive }) {
 			virtual++

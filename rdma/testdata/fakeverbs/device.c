@@ -43,7 +43,8 @@ int fake_port(const char *root, const char *device, int num, struct port *p) {
   a->active_width = width == 12 ? 8 : width == 8 ? 4 : width == 4 ? 2 : width == 2 ? 16 : 1;
   double lane = width ? rate / width : 0;
   a->active_speed = lane > 60 ? 128 : lane > 30 ? 64 : lane > 20 ? 32 : lane > 12 ? 16 : lane > 6 ? 4 : lane > 3 ? 2 : 1;
-  a->gid_tbl_len = GIDS, a->max_msg_sz = 1 << 30, a->max_vl_num = 4, a->max_mtu = 5;
+  p->raw_only = a->link_layer == LAYER_ETHERNET && !strcmp(text(dir, "cap_mask", s, sizeof s), "0x00000000"); // mlx5_query_port_roce
+  a->gid_tbl_len = p->raw_only ? 0 : GIDS, a->max_msg_sz = 1 << 30, a->max_vl_num = 4, a->max_mtu = 5;
   for (int i = 0; i < GIDS; i++) {
     snprintf(file, sizeof file, "gids/%d", i);
     if (!*text(dir, file, s, sizeof s)) {

@@ -45,6 +45,7 @@ struct port {
   uint8_t type[GIDS];    // 2: RoCE v2
   uint16_t pkey[PKEYS];
   uint32_t ece;
+  int raw_only; // a representor, or RoCE is off
   int late, delay_us, noisy, steady;
 };
 int fake_resolve(void);                                            // 0, or a planted ETIMEDOUT

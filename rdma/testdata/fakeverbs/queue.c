@@ -102,6 +102,8 @@ struct rv_qp *ibv_create_qp(struct rv_pd *p, struct rv_qp_init_attr *a) {
   RULE(a->recv_cq == a->send_cq && !a->srq, (errno = EINVAL, NULL), "the fake has one completion queue for both directions, and no SRQ");
   int rc = a->qp_type == RV_QPT_RC && p->context->device->transport_type == 0;
   if (!rc) return errno = EOPNOTSUPP, (struct rv_qp *)0; // as Amazon's EFA (rdma-core, providers/efa/verbs.c)
+  struct context *device = (struct context *)p->context;
+  if (device->ports && device->was[0].raw_only) return errno = EOPNOTSUPP, (struct rv_qp *)0; // only raw Ethernet queue pairs (Linux commit 42caf9cb5937)
   struct rv_qp_cap *c = &a->cap;
   if (c->max_send_wr > 32768 || c->max_recv_wr > 32768 || c->max_send_sge > 1 || c->max_recv_sge > 1 || c->max_inline_data > 256) return errno = EINVAL, (struct rv_qp *)0;
   struct qp *q = calloc(1, sizeof *q);

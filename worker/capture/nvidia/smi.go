@@ -33,7 +33,7 @@ func CheckSMI(s section.Section) []record.Finding {
 	var slots []judge.PCI
 	for _, g := range gpus {
 		if g.PCIeGen != nil && g.PCIeGenMax != nil {
-			d := judge.PCI{Origin: "nvidia-smi", Node: s.Node, Addr: g.PCI, Name: g.Name, Kind: judge.GPU,
+			d := judge.PCI{Origin: "nvidia-smi", Node: s.Node, Addr: g.PCI, Name: g.Name, Kind: judge.GPU, C2C: g.C2C != nil && *g.C2C,
 				Speed: hardware.PCIeSpeed(*g.PCIeGen), MaxSpeed: hardware.PCIeSpeed(*g.PCIeGenMax)}
 			if g.PCIeWidth != nil && g.PCIeWidthMax != nil {
 				d.Width, d.MaxWidth = *g.PCIeWidth, *g.PCIeWidthMax
@@ -101,6 +101,8 @@ func setQueryField(g *record.GPU, path, name, v string) {
 	case setHealth(g, name, v):
 	case name == "Product Name":
 		g.Name = v
+	case name == "GPU C2C Mode":
+		g.C2C = parseFlag(v)
 	case name == "Persistence Mode":
 		g.Persistence = parseFlag(v)
 	case name == "Replays Since Reset":
