@@ -16,6 +16,7 @@ import (
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
@@ -56,6 +57,8 @@ type Ports struct {
 	imageGUIDs map[string]string // device → system image GUID
 	lastDevice string            // the last device seen
 	duplicates []record.Finding
+
+	representors []string // devices that are left out
 }
 
 // set stores a field and warns if a better value replaces an earlier one. The text then holds either two unnamed
@@ -213,6 +216,7 @@ func ParsePorts(s section.Section) *Ports {
 		}
 	}
 	p.dropPlanes()
+	p.dropRepresentors()
 	sharing := map[string]int{}
 	for _, guid := range p.imageGUIDs {
 		sharing[guid]++
@@ -239,6 +243,36 @@ func (p *Ports) dropPlanes() {
 	}
 }
 
+// maxEthernetPorts is above the two ports of any NIC's RDMA device. An embedded switch has one for each possible virtual function.
+const maxEthernetPorts = 4
+
+// dropRepresentors removes the devices of NICs in switchdev mode. Their virtual functions show the rate of only one plane.
+func (p *Ports) dropRepresentors() {
+	ports := map[string]int{}
+	for _, x := range p.List {
+		if x.Layer != naming.InfiniBand {
+			ports[x.Device]++
+		}
+	}
+	adapters := map[string]bool{}
+	for _, device := range slices.Sorted(maps.Keys(ports)) {
+		if ports[device] > maxEthernetPorts {
+			p.representors, adapters[p.imageGUIDs[device]] = append(p.representors, device), true
+			delete(p.portGUIDs, device)
+			delete(p.imageGUIDs, device)
+		}
+	}
+	p.List = slices.DeleteFunc(p.List, func(x *judge.Port) bool { return ports[x.Device] > maxEthernetPorts })
+	for _, x := range p.List {
+		if guid := p.imageGUIDs[x.Device]; guid != "" && adapters[guid] {
+			x.Gbps = 0
+		}
+	}
+	if ports[p.lastDevice] > maxEthernetPorts {
+		p.lastDevice = ""
+	}
+}
+
 // Check returns the ports and the findings that need no other node. The caller judges states and rates once it has
 // the ports of all nodes.
 func (p *Ports) Check() (list []judge.Port, out []record.Finding) {
@@ -247,6 +281,11 @@ func (p *Ports) Check() (list []judge.Port, out []record.Finding) {
 	out = section.WithoutUnknown(judge.MTUs(list))
 	if p.lastDevice != "" && !slices.ContainsFunc(list, func(x judge.Port) bool { return x.Device == p.lastDevice }) {
 		out = append(out, s.Truncated(p.lastDevice, "the output shows no port of this device"))
+	}
+	if len(p.representors) > 0 {
+		out = append(out, record.Finding{ID: findingid.OtherPorts, Node: s.Node, Subject: "planes", Verdict: record.Unknown,
+			Got:    textfmt.Some(p.representors) + ": representors of embedded switches, which do not show the state and rate of the planes",
+			Remedy: "run busbw check on the node"})
 	}
 	return list, slices.Concat(out, p.duplicates, judge.SharedPorts(p.portGUIDs, s.Node))
 }
