@@ -64,7 +64,6 @@ func writeErrorAsJUnit(out io.Writer, err error) error {
 	if errors.Is(err, measure.ErrInterrupted) {
 		err = context.Canceled
 	}
-	var c conclusion.Conclusion
-	verdict.MarkEnd(&c, err)
+	c := verdict.OfError(err)
 	return render.RenderWith(out, fmtutil.JUnitFormat, nil, conclusion.Attachments{Final: &c})
 }

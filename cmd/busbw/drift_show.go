@@ -13,17 +13,18 @@ import (
 	"busbw/reports/textfmt"
 )
 
-func writeChanges(out io.Writer, l verdict.Changes) {
-	if len(l.Lines) == 0 {
-		return
-	}
+func writeChanges(out io.Writer, all []verdict.Changes) {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "\n%s:\n", l.Heading)
 	look := terminal.For(out)
-	for _, line := range l.Lines {
-		look.Wrap(&b, "  ", "    ", textfmt.Printable(line))
+	for _, l := range all {
+		if len(l.Lines) > 0 {
+			fmt.Fprintf(&b, "\n%s:\n", l.Heading)
+		}
+		for _, line := range l.Lines {
+			look.Wrap(&b, "  ", "    ", textfmt.Printable(line))
+		}
 	}
-	out.Write(b.Bytes())
+	b.WriteTo(out)
 }
 
 // nextAfterChange returns the next step for the missing or slower nodes of a joined cluster, or "". limits are the flags that a

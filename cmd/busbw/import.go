@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -103,7 +102,7 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 			return err
 		}
 	}
-	if im.empty == len(logs) {
+	if !im.ends.HasContent() {
 		return fmt.Errorf("%s: nothing to import", strings.Join(files, ", "))
 	}
 	return im.show(files, output)
@@ -121,11 +120,7 @@ type importer struct {
 	more     int             // the number of records beyond them
 	unshown  []record.Result // those of them that the conclusion needs
 	ends     imports.Ends
-	findings []record.Finding
 	verdicts conclusion.Attachments // of checks and acceptances among the files
-	unlisted unlistedChecks
-	unread   error // about the first table of which no row could be read
-	empty    int   // the number of files with nothing to import
 }
 
 func (im *importer) add(r record.Result) error {
@@ -141,22 +136,18 @@ func (im *importer) add(r record.Result) error {
 	return im.stored.add(r)
 }
 
+func newLogChecker() imports.Checker { return new(capture.BenchmarkLog) }
+
 // read imports one file, and describes its runs.
 func (im *importer) read(name string) error {
 	im.first = len(im.shown)
-	var log capture.BenchmarkLog
-	text, err := imports.TeeFile(name, &log, im.add)
+	text, err := imports.CheckedFile(name, newLogChecker(), im.add)
 	if text == nil {
 		return err
 	}
 	err = errors.Join(err, im.stored.flush(text))
 	if im.format == fmtutil.JSONFormat { // it is read like a results file
-		text.MarkFailed(im.shown[im.first:])
-	}
-	if text.Records == 0 && len(text.Runs) == 0 && len(text.Findings) == 0 {
-		im.empty++
-	} else if !text.Own {
-		im.unlisted.check(name, text, &log)
+		text.Annotate(im.shown[im.first:])
 	}
 	head := im.out
 	if im.format != fmtutil.TableFormat {
@@ -168,46 +159,24 @@ func (im *importer) read(name string) error {
 	warn(im.errs, text.Warnings)
 	im.ends.Add(text)
 	im.verdicts.Add(text.Attachments)
-	if i := slices.IndexFunc(text.Runs, func(r imports.Run) bool { return r.State == imports.Unreadable }); i >= 0 && im.unread == nil {
-		im.unread = fmt.Errorf("%s:%d: no row of this test's table could be read", text.Name, text.Runs[i].Line)
-	}
-	for _, f := range text.Findings {
-		f.Node = text.Name
-		im.findings = append(im.findings, f)
-	}
 	return err
 }
 
 // show prints the results, the limits and the conclusion. output is the results file, or "".
 func (im *importer) show(files []string, output string) error {
 	out, errs, format := im.out, im.errs, im.format
-	verdict.SetStatedLineRates(im.profile, im.shown, im.unshown)
-	loaded := imports.Loaded{Records: slices.Concat(im.shown, im.unshown), Ends: im.ends, Attachments: im.verdicts}
-	loaded.SelectResults()
-	limits := verdict.ByProfile(im.profile, loaded.Results)
-	end, _, _ := verdict.OfFiles(files, loaded, limits) // the input may be results of busbw
-	if !end.OK() {                                      // a failure in the log decides the exit status
-		im.unread = nil
-	}
-	verdict.MarkEnd(&end, im.unread)
-	if im.profile == nil {
-		verdict.AddExpectation(&end, loaded.Results, files)
-	}
-	verdict.AdviseUnjudged(&end, loaded.Results, limits, files)
-	verdict.AdvisePlan(&end, loaded.Results, files)
-	im.unlisted.addNote(&end)
-	attached := conclusion.Attachments{Findings: attachedLimits(limits, format)}
-	isReport := render.ShowsAttachments(format) && !isTerminalFormat(format)
+	loaded := imports.Loaded{Records: append(im.shown, im.unshown...), Ends: im.ends, Attachments: im.verdicts}
+	v := verdict.OfFiles(files, &loaded, im.profile)
+	attached := conclusion.Attachments{Findings: attachedLimits(v.Limits, format), Final: &v.Conclusion}
+	isReport := isStandaloneFormat(format)
 	if isReport {
-		attached = im.ends.Attach(end, slices.Concat(im.findings, limits.Findings))
-		end = *attached.Said
+		attached = v.Standalone()
 	}
-	attached.Final = &end
 	if len(im.shown) > 0 || isReport {
 		if format == fmtutil.TableFormat {
 			fmt.Fprintln(out)
 		}
-		if err := render.RenderWith(out, format, im.shown, attached); err != nil {
+		if err := render.RenderWith(out, format, loaded.Records[:len(im.shown)], attached); err != nil {
 			return err
 		}
 	}
@@ -217,10 +186,10 @@ func (im *importer) show(files []string, output string) error {
 	if output != "" {
 		fmt.Fprintf(errs, "%s kept in %s\n", textfmt.Count(len(im.shown)+im.more, "result"), output)
 	}
-	if err := writeLimits(out, errs, format, limits); err != nil {
+	if err := writeLimits(out, errs, format, v.Limits); err != nil {
 		return err
 	}
-	return exitError(&end, errors.Join(im.unread, writeConclusion(out, errs, format, &end)))
+	return exitError(attached.Final, errors.Join(v.Unreadable, writeConclusion(out, errs, format, attached.Final)))
 }
 
 // recordStore writes the records of --output. It holds back up to maxShown records, until the outcome of their log is known.
@@ -250,7 +219,7 @@ func (s *recordStore) flush(text *imports.Text) error {
 		return nil
 	}
 	if text != nil {
-		text.MarkFailed(pending)
+		text.Annotate(pending)
 	}
 	return s.file.WriteAll(pending)
 }

@@ -19,7 +19,6 @@ import (
 	"busbw/rdma"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
-	"busbw/reports/imports"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
 )
@@ -195,11 +194,12 @@ func (f *linkFlags) show(out, errs io.Writer, got measure.Outcome, end error) (e
 	if len(got.Results) == 0 {
 		return end
 	}
-	c := verdict.OfResults(got.Results, imports.Ends{}, verdict.Limits{})
-	verdict.MarkEnd(&c, end)
-	if s := f.cluster.targetFlags(); s != "" {
-		c.Next = f.cluster.withLauncher(c.Next + " " + s)
-	}
+	c := verdict.OfLink(got.Results, end, func(step conclusion.Step) string {
+		if target := f.cluster.targetFlags(); target != "" {
+			return f.cluster.withLauncher(step.Text + " " + target)
+		}
+		return step.Text
+	})
 	if f.format != fmtutil.TableFormat {
 		err = render.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), conclusion.Attachments{Final: &c})
 	}

@@ -247,9 +247,10 @@ func TestVariablesOfAContinuedCommandEndWithIt(t *testing.T) {
 }
 
 func TestNoticesOfNCCLCountAsInfo(t *testing.T) {
-	found := loadLog(t, logPrefix+"NCCL INFO NCCL_TUNER_PLUGIN set by environment to t.so\n"+
+	loaded := loadLog(t, logPrefix+"NCCL INFO NCCL_TUNER_PLUGIN set by environment to t.so\n"+
 		logPrefix+"tuner.cc:9 (f) NCCL ATTN External tuner plugin t.so is unsupported\n"+
-		logPrefix+"init.cc:9 (f) NCCL ATTN Mismatched NCCL git versions detected\n").Attachments.Findings
+		logPrefix+"init.cc:9 (f) NCCL ATTN Mismatched NCCL git versions detected\n")
+	found := loaded.Ends.Findings()
 	if len(found) != 1 || found[0].ID != findingid.NCCLTuner || found[0].Verdict != record.Warn {
 		t.Errorf("got %+v", found)
 	}

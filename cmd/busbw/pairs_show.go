@@ -60,7 +60,7 @@ func pairFormats() fmtutil.FormatList[[]verdict.PairTable] {
 // show writes the tables in the requested format, and returns their conclusion.
 func (f *pairFlags) show(out io.Writer, all []verdict.PairTable) (*conclusion.Conclusion, error) {
 	for i := range all {
-		all[i].End.Next = f.cluster.withLauncher(all[i].End.Next)
+		all[i].End.FillIn(func(step conclusion.Step) string { return f.cluster.withLauncher(step.Text) })
 	}
 	return verdict.OfPairs(all), pairFormats().Write(out, f.format, all)
 }

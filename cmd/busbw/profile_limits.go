@@ -9,6 +9,7 @@ import (
 	"busbw/coordinator/verdict"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/textfmt"
 )
 
@@ -31,6 +32,11 @@ func optionalProfile(name string) (*profile.Profile, error) {
 
 func isTerminalFormat(format string) bool {
 	return format == fmtutil.TableFormat || format == fmtutil.DetailFormat
+}
+
+// isStandaloneFormat reports whether a format shows findings, and is read without the terminal's output.
+func isStandaloneFormat(format string) bool {
+	return render.ShowsAttachments(format) && !isTerminalFormat(format)
 }
 
 // attachedLimits returns the findings for a format to render with the results. In the terminal, writeLimits shows them instead.

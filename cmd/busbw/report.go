@@ -69,23 +69,23 @@ func renderFiles(out, errs io.Writer, files []string, format string, plot bool) 
 
 // renderWithProfile is like renderFiles, and also judges the results by a profile. profile may be nil.
 func renderWithProfile(out, errs io.Writer, files []string, format string, plot bool, profile *profile.Profile) error {
-	loaded, err := inputs.Load(files)
+	loaded, err := inputs.LoadChecked(files, newLogChecker)
 	warn(errs, loaded.Warnings)
 	if err != nil {
 		return err
 	}
 	noteRunning(errs, files)
-	verdict.SetStatedLineRates(profile, loaded.Records)
-	loaded.SelectResults()
-	all, around := loaded.Results, loaded.Attachments
-	limits := verdict.ByProfile(profile, all)
-	c, shown, changes := verdict.OfFiles(files, loaded, limits)
-	verdict.AdvisePlan(&c, all, files)
-	verdict.AdviseUnjudged(&c, all, limits, files)
-	if format != fmtutil.HTMLFormat && format != fmtutil.MarkdownFormat {
-		shown = around
+	v := verdict.OfFiles(files, &loaded, profile)
+	all, around, logged := loaded.Results, loaded.Attachments, loaded.Ends.Findings()
+	shown, c := around, &v.Conclusion
+	if format == fmtutil.HTMLFormat || format == fmtutil.MarkdownFormat {
+		shown = v.Page
 	}
-	shown.Final, shown.Findings = &c, slices.Concat(shown.Findings, measure.MissingGPUFindings(loaded.Records), attachedLimits(limits, format))
+	if loaded.Ends.HasLogs() && isStandaloneFormat(format) {
+		c = v.Standalone().Final
+	}
+	shown.Final = c
+	shown.Findings = slices.Concat(shown.Findings, logged, measure.MissingGPUFindings(loaded.Records), attachedLimits(v.Limits, format))
 	records := all
 	if format == fmtutil.JSONFormat {
 		records = loaded.Records
@@ -97,9 +97,9 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	} else if err != nil {
 		return err
 	}
-	if len(all) > 0 && !around.Empty() && !render.ShowsAttachments(format) {
+	if len(all) > 0 && (!around.Empty() || len(logged) > 0) && !render.ShowsAttachments(format) {
 		fmt.Fprintf(errs, "busbw: note: %s are not shown in %s; html, md, table and detail show them\n",
-			textfmt.Count(len(around.Findings), "finding"), format)
+			textfmt.Count(len(around.Findings)+len(logged), "finding"), format)
 	}
 	if format == fmtutil.NCCLFormat && render.LacksHalf(all) {
 		fmt.Fprintln(errs, "busbw: note: N/A marks sizes that were measured only in place or only out of place; "+
@@ -110,23 +110,21 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 			return err
 		}
 	}
-	if err := writeLimits(out, errs, format, limits); err != nil {
+	if err := writeLimits(out, errs, format, v.Limits); err != nil {
 		return err
 	}
 	if isTerminalFormat(format) {
-		for _, list := range changes {
-			writeChanges(out, list)
-		}
+		writeChanges(out, v.Changes)
 	}
 	if len(around.Accepted) > 1 && isTerminalFormat(format) {
-		err = writeEachConclusion(out, around.Accepted, &c)
-	} else if len(loaded.Records) > 0 || isTerminalFormat(format) && c.Nodes != "" {
-		err = writeConclusion(out, errs, format, &c)
+		err = writeEachConclusion(out, around.Accepted, c)
+	} else if loaded.Ends.HasContent() || isTerminalFormat(format) && c.Nodes != "" {
+		err = writeConclusion(out, errs, format, c)
 	}
 	if err != nil {
 		return err
 	}
-	return exitError(&c, nil)
+	return exitError(c, v.Unreadable)
 }
 
 // writeEachConclusion writes the conclusion of each acceptance, and then that of all files.

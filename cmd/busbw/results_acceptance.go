@@ -37,7 +37,7 @@ func showAcceptance(out, errs io.Writer, dir string) error {
 	if err := report.WriteTable(out, page); err != nil {
 		return err
 	}
-	c, _, _ := verdict.OfFiles([]string{dir}, loaded, verdict.ByProfile(nil, loaded.Results))
+	c := verdict.OfFiles([]string{dir}, &loaded, nil).Conclusion
 	if report.OK() && !c.OK() { // the files beside the report contradict it
 		err = c.Write(out)
 	}

@@ -144,8 +144,8 @@ func TestRunNamesNVLinkBetweenTrays(t *testing.T) {
 
 func TestNextCommandsKeepTheProfile(t *testing.T) {
 	f, _ := resolvedRun(t, "--profile hgx-h100-ndr --network 4x400")
-	for _, general := range []string{"", conclusion.NextPairs} {
-		if next := f.next(general, measure.Outcome{}, nil); !strings.HasSuffix(next, " --profile hgx-h100-ndr --network 4x400") {
+	for _, kind := range []conclusion.StepKind{conclusion.StepPlot, conclusion.StepStraggler, conclusion.StepMissedLimit} {
+		if next := f.word(conclusion.Step{Kind: kind, Text: "busbw"}, measure.Outcome{}); !strings.HasSuffix(next, " --profile hgx-h100-ndr --network 4x400") {
 			t.Errorf("next %s", next)
 		}
 	}

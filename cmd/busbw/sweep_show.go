@@ -146,13 +146,13 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 	fmt.Fprintf(errs, "%s saved in %s (seed %d)\n", saved, s.Dir, s.Manifest.Seed)
 	if err == nil && t != nil && f.format == fmtutil.TableFormat {
 		switch {
-		case end == nil && c.Next != "":
+		case end == nil && c.Step().Kind != conclusion.NoStep:
 		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do
-			c.Next = "sweep again without --launches: busbw then runs as many as a verdict needs"
+			c.Propose(conclusion.StepUndecided, "sweep again without --launches: busbw then runs as many as a verdict needs")
 		case errors.Is(end, measure.ErrOtherNCCL):
-			c.Next = conclusion.NextCorrect
+			c.Propose(conclusion.StepCorrect, conclusion.NextCorrect)
 		default:
-			c.Next = measure.ResumeSweepCommand(s.Dir)
+			c.Propose(conclusion.StepResume, measure.ResumeSweepCommand(s.Dir))
 		}
 		err = c.Write(out)
 	}

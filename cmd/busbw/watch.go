@@ -132,15 +132,13 @@ func (f *watchFlags) conclude(out io.Writer, log *drift.Log, end error) error {
 	case isEmpty:
 		return cmp.Or(end, errors.New("no test was run: fewer than two nodes were idle"))
 	}
-	c, changes := verdict.OfWatch(r)
-	c.Next = f.nextAfterChange(r, "")
-	verdict.MarkEnd(&c, end)
+	v := verdict.OfWatch(r, f.nextAfterChange(r, ""), end)
 	var err error
 	if f.format == fmtutil.JSONFormat {
-		err = fmtutil.WriteJSON(out, watchReport{c, *r})
+		err = fmtutil.WriteJSON(out, watchReport{v.Conclusion, *r})
 	} else {
-		writeChanges(out, changes)
-		err = c.Write(out)
+		writeChanges(out, v.Changes)
+		err = v.Write(out)
 	}
-	return exitError(&c, errors.Join(end, err))
+	return exitError(&v.Conclusion, errors.Join(end, err))
 }

@@ -74,7 +74,8 @@ func (in *Input) conclude(r *Report) {
 		r.LeftOut = in.OtherWorkers
 		c.Nodes += textfmt.OneLine("; present but left out: " + textfmt.Hostlist(r.LeftOut))
 	}
-	c.Verdict, c.Behind, c.Note, c.Next = r.Verdict, textfmt.OneLine(a.findings), a.note, a.next()
+	c.Verdict, c.Behind, c.Note = r.Verdict, textfmt.OneLine(a.findings), a.note
+	c.Propose(conclusion.StepAdvice, a.next())
 	c.Incomplete = r.hasSkippedStage() || r.Verdict == record.Unknown
 	r.advice, r.Conclusion = a, c
 }

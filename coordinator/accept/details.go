@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/nodename"
 	"busbw/reports/record"
@@ -220,7 +221,8 @@ func identifiersOf(device string, all []record.Identifier) []record.Identifier {
 
 // AdaptCommands rewrites every command that the report suggests, for example to prefix a launcher.
 func (r *Report) AdaptCommands(adapt func(command string) string) {
-	r.Conclusion.Next, r.advice.command = adapt(r.Conclusion.Next), adapt(r.advice.command)
+	r.Conclusion.FillIn(func(step conclusion.Step) string { return adapt(step.Text) })
+	r.advice.command = adapt(r.advice.command)
 	for i := range r.Failures {
 		r.Failures[i].Command = adapt(r.Failures[i].Command)
 	}

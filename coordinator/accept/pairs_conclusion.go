@@ -81,23 +81,24 @@ func (in *Input) concludeTable() conclusion.Conclusion {
 	}
 	if in.Table.Corrupt() {
 		c.Nodes, c.Data = "FAIL: a copy was corrupt; the test does not show on which GPU", "FAILED: wrong data in a copy"+speedsInvalid
-		c.Next = "busbw check  # on that node: ACS, the IOMMU, ECC and Xid errors"
+		c.Propose(conclusion.StepWrongData, "busbw check  # on that node: ACS, the IOMMU, ECC and Xid errors")
 		return c
 	}
 	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + in.pairSummary(c.Verdict, noun, good, all)
 	retest := in.newRetester(failed, nil)
+	var next string
 	if causes := namedCauses(in.causes(in.explainPairs())); len(causes) > 0 {
-		c.Behind, c.Next = summarizeCauses(causes), in.nextStep(causes, retest)
+		c.Behind, next = summarizeCauses(causes), in.nextStep(causes, retest)
 	} else if c.Data != "" {
-		c.Next = thenRetest("run busbw selftest on all nodes, which validates the data of each layer", retest.of(nil))
+		next = thenRetest("run busbw selftest on all nodes, which validates the data of each layer", retest.of(nil))
 	} else if f := in.fabricFault(); f != nil && f.Verdict == c.Verdict {
-		c.Behind, c.Next = textfmt.OneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
+		c.Behind, next = textfmt.OneLine(f.Subject+": "+gotAndWant(*f)), thenRetest(f.Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown && len(broken) > 0 {
-		c.Behind, c.Next = inconclusive(&broken[0]), thenRetest(broken[0].Remedy, retest.of(nil))
+		c.Behind, next = inconclusive(&broken[0]), thenRetest(broken[0].Remedy, retest.of(nil))
 	} else if c.Verdict == record.Unknown {
 		c.Behind = "unknown: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		followUp := in.followUp(record.PairsVerb)
-		c.Next = followUp.next()
+		next = followUp.next()
 		if len(good) == len(all) && len(r.Culprits) > 0 {
 			if cu := &r.Culprits[0]; cu.GPUs && cu.Kind == pairs.Uplink {
 				c.Behind = textfmt.OneLine(fmt.Sprintf("%s GB/s between %s: normal across sockets or bridges, a fault with NVSwitches",
@@ -105,14 +106,15 @@ func (in *Input) concludeTable() conclusion.Conclusion {
 			}
 		}
 		if in.Table.GPUs && len(r.Culprits) > 0 {
-			c.Next = "nvidia-smi topo -m  # shows the path between these GPUs"
+			next = "nvidia-smi topo -m  # shows the path between these GPUs"
 		}
 		if len(r.Unmeasured) > 0 {
-			c.Next = in.nextStep([]Cause{{Nodes: r.Unmeasured}}, retest)
+			next = in.nextStep([]Cause{{Nodes: r.Unmeasured}}, retest)
 		}
 	} else {
-		c.Behind, c.Next = in.openPairs()
+		c.Behind, next = in.openPairs()
 	}
+	c.Propose(conclusion.StepAdvice, next)
 	return c
 }
 

@@ -45,10 +45,10 @@ const (
 	undecided
 )
 
-// AddExpectation says what the imported tests should reach, or how to find that out. It is for files that no profile judges, and
-// leaves the verdict as it is. Of several tests, it takes the one that needs attention most. A slow node that AddYardsticks has
+// addExpectation says what the imported tests should reach, or how to find that out. It is for files that no profile judges, and
+// leaves the verdict as it is. Of several tests, it takes the one that needs attention most. A slow node that addYardsticks has
 // named goes before all.
-func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []string) {
+func addExpectation(c *conclusion.Conclusion, results []record.Result, files []string) {
 	if !c.OK() || c.Expected != "" {
 		return
 	}
@@ -71,34 +71,35 @@ func AddExpectation(c *conclusion.Conclusion, results []record.Result, files []s
 			first = e
 		}
 	}
-	if c.Next == conclusion.NextWholeLog && first.standing >= undecided { // an excerpt with large sizes is enough to go on
-		c.Next = ""
+	c.Expected = first.text
+	if first.standing >= undecided {
+		c.Propose(conclusion.StepDecide, first.next)
+	} else {
+		c.Propose(conclusion.StepGoOn, first.next)
 	}
-	c.Expected, c.Next = first.text, cmp.Or(c.Next, first.next)
 }
 
-// AdviseUnjudged gives a next step to logs of NCCL that neither a limit of the profile nor a share of their ports has judged.
-func AdviseUnjudged(c *conclusion.Conclusion, results []record.Result, limits Limits, files []string) {
+// adviseUnjudged gives a next step to logs of NCCL that neither a limit of the profile nor a share of their ports has judged.
+func adviseUnjudged(c *conclusion.Conclusion, results []record.Result, limits Limits, files []string) {
 	logged := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool {
 		return r.IsImported() && usesNCCL(r) && r.Ranks != 1
 	})
-	hasStep := c.Next != "" && c.Next != conclusion.NextWholeLog
 	isUnjudged := len(logged) > 0 && limits.profile != nil && !limits.JudgedAny()
-	if !isUnjudged || !c.OK() || hasStep {
+	if !isUnjudged || !c.OK() {
 		return
 	}
 	large := sliceutil.Filter(logged, isLarge)
 	unrated := sliceutil.Filter(large, func(r *record.Result) bool { return r.Nodes != 1 && r.Limit == nil })
-	switch {
+	switch withPorts := importAgain(files, "--network", "PORTSxGBPS"); {
 	case len(large) == 0:
-		c.Next = nextLargerSizes
-	case len(unrated) == 0 || c.Next != "":
+		c.Propose(conclusion.StepDecide, nextLargerSizes)
+	case len(unrated) == 0:
 	case !slices.ContainsFunc(unrated, canHaveLineRate):
-		c.Next = nextPlainTest
+		c.Propose(conclusion.StepGoOn, nextPlainTest)
 	case limits.profile.StatedNetwork(1).Ports > 0:
-		c.Next = "the test is faster than --network allows; state all ports of a node: " + importAgain(files, "--network", "PORTSxGBPS")
+		c.Propose(conclusion.StepGoOn, "the test is faster than --network allows; state all ports of a node: "+withPorts)
 	default:
-		c.Next = importAgain(files, "--network", "PORTSxGBPS") + limits.profile.Flags()
+		c.Propose(conclusion.StepGoOn, withPorts+limits.profile.Flags())
 	}
 }
 

@@ -13,24 +13,22 @@ import (
 	"busbw/reports/sliceutil"
 )
 
-// SetStatedLineRates gives collectives between nodes that have no hardware limit the line rate of --network, so that
+// setStatedLineRates gives collectives between nodes that have no hardware limit the line rate of --network, so that
 // reports show their share of it. That decides no verdict. p may be nil.
-func SetStatedLineRates(p *profile.Profile, lists ...[]record.Result) {
+func setStatedLineRates(p *profile.Profile, results []record.Result) {
 	if p == nil {
 		return
 	}
-	for _, results := range lists {
-		fitted := p.For(profile.FoundInResults(results))
-		open := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return r.Limit == nil && !r.IsIncident() })
-		for _, run := range sliceutil.GroupBy(open, func(r *record.Result) string { return r.Run }) {
-			for _, r := range run {
-				r.Limit = statedLineRate(fitted, r)
-			}
-			if slices.ContainsFunc(run, exceedsLimit) {
-				withdrawLineRate(run)
-			} else {
-				narrowToOwnPorts(fitted, run)
-			}
+	fitted := p.For(profile.FoundInResults(results))
+	open := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return r.Limit == nil && !r.IsIncident() })
+	for _, run := range sliceutil.GroupBy(open, func(r *record.Result) string { return r.Run }) {
+		for _, r := range run {
+			r.Limit = statedLineRate(fitted, r)
+		}
+		if slices.ContainsFunc(run, exceedsLimit) {
+			withdrawLineRate(run)
+		} else {
+			narrowToOwnPorts(fitted, run)
 		}
 	}
 }

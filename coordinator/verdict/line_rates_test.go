@@ -37,7 +37,7 @@ func TestStatedLineRates(t *testing.T) {
 	} {
 		results := []result{{Op: "all_reduce", Scope: record.CrossScope, Ranks: 2, Nodes: 2, Bytes: 1e9, Seconds: []float64{1}}}
 		c.change(&results[0])
-		SetStatedLineRates(c.profile, results)
+		setStatedLineRates(c.profile, results)
 		if l := results[0].Limit; (l != nil) != (c.want > 0) || l != nil && math.Abs(l.GBps-c.want) > 1e-9 {
 			t.Errorf("%s: limit %v, expected %g GB/s", name, l, c.want)
 		}

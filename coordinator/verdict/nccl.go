@@ -20,9 +20,6 @@ import (
 // PeerSweepFlags make a sweep try peer access at any distance. By default, NCCL avoids it across some CPUs (src/graph/paths.cc).
 const PeerSweepFlags = " --engine nccl --env " + record.P2PLevelName + "=SYS --op all_reduce --scope intra -b 1M -e 256M"
 
-// NextPeerSweep is the next step if NCCL has not used the peer access that the driver offers. busbw run adds its nodes.
-const NextPeerSweep = "busbw sweep" + PeerSweepFlags
-
 // usesNCCL includes RCCL, which writes the same log.
 func usesNCCL(r *record.Result) bool { return r.OnNCCL() || r.Engine == record.RCCLEngine }
 
@@ -39,14 +36,16 @@ func addNCCL(c *conclusion.Conclusion, results []record.Result, ends imports.End
 	}
 	c.Path = describePaths(onNCCL)
 	hasError := !c.OK() && !c.Found
-	if hasReadLogs := ends.Paths() != nil; hasReadLogs || hasError {
+	if ends.HasLogs() || hasError {
 		return
 	}
-	var finding, next string
+	var finding string
 	if f := storedCause(onNCCL, c.Found); f != nil {
-		finding, next = textfmt.SanitizeText(f.Subject+": "+f.Got), f.Remedy
+		finding = textfmt.SanitizeText(f.Subject + ": " + f.Got)
+		c.Propose(conclusion.StepSlowPath, f.Remedy)
 	} else if slices.ContainsFunc(onNCCL, leavesPeerAccessUnused) {
-		finding, next = "NCCL used host memory, although the driver offers peer access between all GPUs", NextPeerSweep
+		finding = "NCCL used host memory, although the driver offers peer access between all GPUs"
+		c.Propose(conclusion.StepPeerAccess, "busbw sweep"+PeerSweepFlags)
 	} else {
 		return
 	}
@@ -54,9 +53,6 @@ func addNCCL(c *conclusion.Conclusion, results []record.Result, ends imports.End
 		finding += "; " + c.Behind
 	}
 	c.Behind = finding
-	if slices.Contains([]string{"", conclusion.NextPairs, conclusion.NextCheck, conclusion.NextAccept}, c.Next) {
-		c.Next = next
-	}
 }
 
 // describePaths names the path of results. If their files differ in it, it names these too.

@@ -14,7 +14,7 @@ func TestStoredPacketLossIsAWarning(t *testing.T) {
 	loss := record.NewIncident(record.PacketLoss, time.Now(), "LOSS", "n2")
 	loss.Verb = record.RunVerb
 	c := conclusion.Conclusion{Verdict: record.Pass}
-	AddHistory(&c, []record.Result{loss})
+	addHistory(&c, []record.Result{loss})
 	if c.Verdict != record.Warn || !c.OK() || !strings.Contains(c.Behind, "LOSS") {
 		t.Errorf("run: %+v", c)
 	}

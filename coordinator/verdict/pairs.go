@@ -75,7 +75,7 @@ func (f *PairJudge) Parsed(g *parse.Input) (all []PairTable, err error) {
 	last := &all[len(all)-1]
 	last.Pairs.Notes = append(last.Pairs.Notes, g.Notes...)
 	if len(g.Skipped) > 0 {
-		addGaps(&last.End, textfmt.Some(textfmt.PrintableAll(g.Skipped))+" (no pairs)")
+		last.End.AddGaps(textfmt.Some(textfmt.PrintableAll(g.Skipped)) + " (no pairs)")
 	}
 	f.checkMinimumsApply(all)
 	return all, nil

@@ -6,6 +6,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -45,8 +46,8 @@ func (e *PairTable) inform(l *pairs.Limits) {
 func (e *PairTable) nameFailedAcceptance(file string) {
 	for _, a := range acceptancesBeside([]string{file}, e.Results) {
 		if c := a.Conclusion(); e.End.OK() && (!c.OK() || a.Verdict == record.Unknown) {
-			addGaps(&e.End, "the other tests of the acceptance, which did not pass")
-			e.End.Next = "busbw report " + textfmt.ShellQuote(file)
+			e.End.AddGaps("the other tests of the acceptance, which did not pass")
+			e.End.Propose(conclusion.StepUndecided, "busbw report "+textfmt.ShellQuote(file))
 		}
 	}
 }

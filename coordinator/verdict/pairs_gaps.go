@@ -164,9 +164,9 @@ func (g pairGaps) conclude(c *conclusion.Conclusion) {
 		c.Speed = strings.Join(lines, "; ")
 	}
 	if g.doubt != "" && c.Verdict == record.Unknown {
-		c.Next = g.next
+		c.Propose(conclusion.StepUndecided, g.next)
 	}
-	addGaps(c, g.unjudged...)
+	c.AddGaps(g.unjudged...)
 }
 
 // checkMinimumsApply makes the last table incomplete if --min or --min-both applies to the values of no table.

@@ -51,7 +51,7 @@ func TestPairsOverTCPPassOnlyWithoutKnownPorts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, _, _ := OfFiles([]string{"file"}, imports.Loaded{Records: overTCP, Results: overTCP}, ByProfile(p, overTCP))
+		c := OfFiles([]string{"file"}, &imports.Loaded{Records: overTCP}, p).Conclusion
 		if c.Verdict != want || strings.Contains(c.Unjudged, conclusion.RDMAGap) != (want == record.Unknown) {
 			t.Errorf("ordered: %s: %+v", ordered, c)
 		}

@@ -98,9 +98,10 @@ func addPortShare(c *conclusion.Conclusion, results []record.Result, limits Limi
 		return isLowShare(s.share) && !isExplained
 	})
 	hasOnlyShares := limits.profile != nil && !limits.JudgedAny() && len(open) > 0
+	hasStraggler := c.Step().Kind == conclusion.StepStraggler
 	var text string
 	switch {
-	case len(slow) == 0 && !hasOnlyShares, limits.profile == nil && c.Next == conclusion.NextPairs: // the other lines say enough
+	case len(slow) == 0 && !hasOnlyShares, limits.profile == nil && hasStraggler: // the other lines say enough
 		return
 	case len(slow) == 0:
 		text = open[0].describe() + open[0].caveat()
@@ -109,9 +110,10 @@ func addPortShare(c *conclusion.Conclusion, results []record.Result, limits Limi
 		if len(slow) > 1 {
 			text += fmt.Sprintf(" (the lowest of %d such tests)", len(slow))
 		}
-		markSlow(c, conclusion.NextAccept)
+		c.Slow = true
+		c.Propose(conclusion.StepSlowPorts, conclusion.NextAccept)
 	}
-	c.Note = strings.TrimSuffix(text+"; "+c.Note, "; ") // that may end with a command
+	c.AddNote(text)
 }
 
 func (s portShare) describe() string {

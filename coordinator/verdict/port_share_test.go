@@ -71,8 +71,8 @@ func TestWhatExcusesALowShare(t *testing.T) {
 
 func TestARunWithALowShareHasTheSameStep(t *testing.T) {
 	results, p := []record.Result{loggedAt(10, collectives.SendRecv, modelH100, 8, "a", "b")}, withPorts(8)
-	SetStatedLineRates(p, results)
-	if c, _ := OfRun(measure.Outcome{Results: results}, ByProfile(p, results), nil); c.Next != conclusion.NextAccept {
+	run := Run{Profile: p, Word: func(step conclusion.Step) string { return step.Text }}
+	if c := OfRun(measure.Outcome{Results: results}, run, nil); c.Next != conclusion.NextAccept {
 		t.Errorf("next is %q", c.Next)
 	}
 }

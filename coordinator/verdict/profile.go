@@ -25,8 +25,8 @@ type Limits struct {
 	beyondMemory []string         // the limits whose sizes were asked for, but do not fit the GPUs
 }
 
-// ByProfile judges each run by the limits for its own network.
-func ByProfile(p *profile.Profile, results []record.Result) Limits {
+// byProfile judges each run by the limits for its own network.
+func byProfile(p *profile.Profile, results []record.Result) Limits {
 	if p == nil {
 		return Limits{}
 	}
@@ -55,7 +55,7 @@ func ByProfile(p *profile.Profile, results []record.Result) Limits {
 		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
 		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {
 			l.Notes = append(l.Notes, "The results do not show a node's ports, so "+assumed+" is assumed; override with --network.")
-			SetStatedLineRates(fitted.WithAssumedNetwork(), byNetwork[n])
+			setStatedLineRates(fitted.WithAssumedNetwork(), byNetwork[n])
 		}
 		l.rated = append(l.rated, sliceutil.Pointers(byNetwork[n])...)
 	}

@@ -10,9 +10,9 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// OfResults is the conclusion that all commands draw from measurements, live or stored. ends is zero unless they come
+// ofResults is the conclusion that all commands draw from measurements, live or stored. ends is zero unless they come
 // from another benchmark's log.
-func OfResults(results []record.Result, ends imports.Ends, limits Limits) conclusion.Conclusion {
+func ofResults(results []record.Result, ends imports.Ends, limits Limits) conclusion.Conclusion {
 	c := ends.Conclude(results)
 	if c.Verdict == record.Fail {
 		c.Fail(ends.Reason(results))
@@ -24,27 +24,29 @@ func OfResults(results []record.Result, ends imports.Ends, limits Limits) conclu
 	return c
 }
 
-// addGaps names what was not judged, in a conclusion whose first line may already state a pass.
-func addGaps(c *conclusion.Conclusion, gaps ...string) {
-	wasWhole := c.Unjudged == ""
-	for _, gap := range gaps {
-		c.AddUnjudged(gap)
-	}
-	statesPass := c.OK() && c.Nodes != "" && c.Verdict != record.Unknown
-	if statesPass && wasWhole && c.Unjudged != "" {
-		c.Nodes += "; " + conclusion.PartlyJudged
-	}
+// OfLink returns the conclusion of link tests. end is the error that ended them early, if any, and word adds the command's flags to a step.
+func OfLink(results []record.Result, end error, word func(conclusion.Step) string) conclusion.Conclusion {
+	c := ofResults(results, imports.Ends{}, Limits{})
+	markEnd(&c, end)
+	c.FillIn(word)
+	return c
 }
 
-// MarkEnd adds the error that ended a command early to its conclusion. end may be nil.
-func MarkEnd(c *conclusion.Conclusion, end error) {
+// OfError returns the conclusion of a command that ended before it had measured anything.
+func OfError(end error) (c conclusion.Conclusion) {
+	markEnd(&c, end)
+	return c
+}
+
+// markEnd adds the error that ended a command early to its conclusion. end may be nil.
+func markEnd(c *conclusion.Conclusion, end error) {
 	if end != nil {
 		c.MarkIncomplete(measure.EndText(end))
 	}
 }
 
-// AddPacketLoss adds the packet loss that runs have recorded to their conclusion. It is a warning, and no failure.
-func AddPacketLoss(c *conclusion.Conclusion, records []record.Result) {
+// addPacketLoss adds the packet loss that runs have recorded to their conclusion. It is a warning, and no failure.
+func addPacketLoss(c *conclusion.Conclusion, records []record.Result) {
 	var texts []string
 	for i := range records {
 		if r := &records[i]; measure.IsPacketLoss(r) && r.Verb == record.RunVerb {

@@ -16,9 +16,9 @@ import (
 // maxListed is the number of files or sizes that a suggested command lists.
 const maxListed = 12
 
-// AdvisePlan gives a series that needs no other step the command that extends its table to two and four times its nodes.
-func AdvisePlan(c *conclusion.Conclusion, results []record.Result, files []string) {
-	if !c.OK() || c.Next != "" || !conclusion.IsSeries(results) {
+// advisePlan gives a series that needs no other step the command that extends its table to two and four times its nodes.
+func advisePlan(c *conclusion.Conclusion, results []record.Result, files []string) {
+	if !c.OK() || c.Step().Kind > conclusion.StepPlan || !conclusion.IsSeries(results) {
 		return
 	}
 	results = sliceutil.Filter(results, func(r record.Result) bool {
@@ -32,9 +32,9 @@ func AdvisePlan(c *conclusion.Conclusion, results []record.Result, files []strin
 	counts := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) int { return r.Nodes }))
 	slices.Sort(counts)
 	counts = append(counts, 2*slices.Max(counts), 4*slices.Max(counts))
-	c.Next = fmt.Sprintf("busbw plan --like %s --op %s --nodes %s%s", textfmt.ShellQuote(likeArgument(files)),
+	c.Propose(conclusion.StepPlan, fmt.Sprintf("busbw plan --like %s --op %s --nodes %s%s", textfmt.ShellQuote(likeArgument(files)),
 		textfmt.ShellQuote(strings.Join(ops, ",")),
-		textfmt.ShellQuote(strings.Join(sliceutil.Map(counts, strconv.Itoa), ",")), sizeFlags(results))
+		textfmt.ShellQuote(strings.Join(sliceutil.Map(counts, strconv.Itoa), ",")), sizeFlags(results)))
 }
 
 // likeArgument returns files as the value of --like, which is a line of CSV.

@@ -26,7 +26,7 @@ func onFirstNodes(nodes int, scope string, bytes int64, seconds float64) record.
 func TestProfileJudgesEachCount(t *testing.T) {
 	for scope, failures := range map[string]int{record.GlobalScope: 1, record.IntraScope: 3} {
 		p := &profile.Profile{Name: "p", Limits: []profile.Limit{{Test: "all_reduce", Scope: scope, AtLeast: 10, Unit: "GB/s"}}}
-		found := ByProfile(p, []record.Result{onFirstNodes(2, scope, 1e9, 0.1), onFirstNodes(3, scope, 1e9, 0.2)}).Findings
+		found := byProfile(p, []record.Result{onFirstNodes(2, scope, 1e9, 0.1), onFirstNodes(3, scope, 1e9, 0.2)}).Findings
 		failsOnThree := func(f record.Finding) bool { return f.Verdict == record.Fail && strings.Contains(f.Got, "3 nodes") }
 		if got := sliceutil.Count(found, failsOnThree); got != failures {
 			t.Errorf("%s: %d failures on three nodes, want %d", scope, got, failures)
@@ -52,7 +52,7 @@ func TestPlanExtendsOnlyAGoodSeries(t *testing.T) {
 			results = append(results, onFirstNodes(3, c.scope, bytes, 1), onFirstNodes(2, c.scope, bytes, 1))
 		}
 		end := conclusion.Conclusion{Verdict: record.Pass, Found: c.failed}
-		if AdvisePlan(&end, results, []string{"r.jsonl"}); end.Next != c.want {
+		if advisePlan(&end, results, []string{"r.jsonl"}); end.Next != c.want {
 			t.Errorf("next: %q, want %q", end.Next, c.want)
 		}
 	}
@@ -67,7 +67,7 @@ func TestImportedSeriesAsksForItsNetwork(t *testing.T) {
 	}
 	for range 2 {
 		end := conclusion.Conclusion{Verdict: record.Pass}
-		if AddExpectation(&end, results, []string{"logs"}); !strings.Contains(end.Next, "--network") {
+		if addExpectation(&end, results, []string{"logs"}); !strings.Contains(end.Next, "--network") {
 			t.Errorf("%d nodes first: next is %q", results[0].Nodes, end.Next)
 		}
 		slices.Reverse(results)

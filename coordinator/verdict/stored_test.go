@@ -195,7 +195,7 @@ func TestStoredLogsKeepTheirGaps(t *testing.T) {
 	for gap, stated := range map[string]record.Stated{"": {}, "without a summary": {Cut: true}, "rows missing": {MaxBytes: 1}} {
 		r := intraRun("a", 400, 0)
 		r.Stated = &stated
-		c := OfResults([]record.Result{r}, imports.Ends{}, byH100Profile(t, r))
+		c := ofResults([]record.Result{r}, imports.Ends{}, byH100Profile(t, r))
 		if !namesGap(c, gap) || strings.Contains(c.Nodes, "all limits") != (gap == "") {
 			t.Errorf("%+v: %+v", stated, c)
 		}
@@ -206,7 +206,7 @@ func TestAFailedAcceptanceHidesNoOtherFailure(t *testing.T) {
 	measured, missed := intraRun("a", 400, 0), intraRun("b", 400, 401)
 	measured.Verb = record.AcceptVerb
 	alone := ofFile("file", nil, missed)
-	if c := ofFile(acceptanceDir(t, record.Fail), nil, measured, missed); alone.Nodes == "" || !strings.Contains(c.Nodes, reasonOf(&alone)) {
+	if c := ofFile(acceptanceDir(t, record.Fail), nil, measured, missed); alone.Nodes == "" || !strings.Contains(c.Nodes, alone.Reason()) {
 		t.Errorf("%q lacks %q", c.Nodes, alone.Nodes)
 	}
 }
@@ -221,7 +221,7 @@ func TestTheFailedNodesOfAllAcceptancesAreNamed(t *testing.T) {
 		}
 		loaded.Attachments.Accepted = append(loaded.Attachments.Accepted, a.Accepted...)
 	}
-	if c, _, _ := OfFiles(nil, loaded, Limits{}); !strings.Contains(c.Nodes, "first") || !strings.Contains(c.Nodes, "second") {
+	if c := OfFiles(nil, &loaded, nil); !strings.Contains(c.Nodes, "first") || !strings.Contains(c.Nodes, "second") {
 		t.Error(c.Nodes)
 	}
 }

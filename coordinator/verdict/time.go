@@ -18,16 +18,19 @@ type Changes struct {
 	Lines   []string
 }
 
-// OfWatch returns the conclusion of a watch, which judges only changes.
-func OfWatch(r *drift.Report) (conclusion.Conclusion, Changes) {
-	c := conclusion.Conclusion{Verdict: record.Pass}
-	changes := AddChanges(&c, r)
-	return c, changes
+// OfWatch returns the verdict on a watch, which judges only changes. step is that for nodes that are gone or slower, or "". end is the
+// error that ended the watch, if any.
+func OfWatch(r *drift.Report, step string, end error) Verdict {
+	v := Verdict{Conclusion: conclusion.Conclusion{Verdict: record.Pass}}
+	v.Changes = []Changes{addChanges(&v.Conclusion, r)}
+	v.Propose(conclusion.StepChange, step)
+	markEnd(&v.Conclusion, end)
+	return v
 }
 
-// AddChanges adds the changes over time to c.
-func AddChanges(c *conclusion.Conclusion, r *drift.Report) (all Changes) {
-	addGaps(c, r.Unjudged...)
+// addChanges adds the changes over time to c.
+func addChanges(c *conclusion.Conclusion, r *drift.Report) (all Changes) {
+	c.AddGaps(r.Unjudged...)
 	lines := r.Lines()
 	switch {
 	case len(lines) > 0:
@@ -35,7 +38,7 @@ func AddChanges(c *conclusion.Conclusion, r *drift.Report) (all Changes) {
 		c.Change = cmp.Or(c.Change, r.NoChangeText())
 	default:
 		c.Change = cmp.Or(c.Change, string(record.Unknown))
-		addGaps(c, r.NoChangeText())
+		c.AddGaps(r.NoChangeText())
 	}
 	if c.OK() && !r.Found() && len(r.Findings) == 0 && !r.HasEnoughRounds() {
 		c.Verdict = record.Unknown
@@ -71,13 +74,13 @@ func AddChanges(c *conclusion.Conclusion, r *drift.Report) (all Changes) {
 	return all
 }
 
-// AddHistory adds what only all records of a file show: how its repetitions went, and that a command ended early.
+// addHistory adds what only all records of a file show: how its repetitions went, and that a command ended early.
 // It returns the changes over time, if there are too many for the conclusion.
-func AddHistory(c *conclusion.Conclusion, records []record.Result) (changes []Changes) {
+func addHistory(c *conclusion.Conclusion, records []record.Result) (changes []Changes) {
 	for _, log := range measure.Repetitions(records) {
-		changes = append(changes, AddChanges(c, log.Judge()))
+		changes = append(changes, addChanges(c, log.Judge()))
 	}
-	AddPacketLoss(c, records)
+	addPacketLoss(c, records)
 	addMissingGPUs(c, records)
 	markStoredEnd(c, records)
 	return changes

@@ -16,20 +16,12 @@ import (
 // nextWithoutNVLS is what remains of profile.NVLSRemedy once a log shows that NCCL chose rings.
 const nextWithoutNVLS = "no setting in the log turns NVLS off; check the fabric manager on that node (busbw check)"
 
-// AddYardsticks adds what limits do not show: a node that is slower than such hardware usually is, and the share of the ports
+// addYardsticks adds what limits do not show: a node that is slower than such hardware usually is, and the share of the ports
 // where no limit applies. It leaves the verdict as it is.
-func AddYardsticks(c *conclusion.Conclusion, results []record.Result, limits Limits) {
+func addYardsticks(c *conclusion.Conclusion, results []record.Result, limits Limits) {
 	if c.OK() {
 		addSlowNodes(c, results, limits.profile)
 		addPortShare(c, results, limits)
-	}
-}
-
-// markSlow gives c the step that finds the cause, unless it has a better one.
-func markSlow(c *conclusion.Conclusion, next string) {
-	c.Slow = true
-	if c.Next == "" || c.Next == conclusion.NextWholeLog {
-		c.Next = next
 	}
 }
 
@@ -47,19 +39,20 @@ func addSlowNodes(c *conclusion.Conclusion, results []record.Result, p *profile.
 		c.Expected += "; also slow: " + textfmt.Some(nodes[1:])
 	}
 	hasSlowRings := slices.ContainsFunc(slow, func(u *profile.Usual) bool { return placeOf(u) == placeOf(worst) && !u.MayLackNVLS })
-	if isStraggler := worst.IsBelowPeers() && c.Next == conclusion.NextPairs; isStraggler && !hasSlowRings {
-		c.Next = "" // no test of pairs uses NVLS
-	}
+	kind, next := conclusion.StepRateOfRings, profile.NVLSRemedy
 	switch {
 	case hasSlowRings && worst.Result.IsImported():
-		markSlow(c, nextCheckOfNode)
+		kind, next = conclusion.StepSlowNode, nextCheckOfNode
 	case hasSlowRings:
-		markSlow(c, conclusion.NextCheck)
+		kind, next = conclusion.StepSlowNode, conclusion.NextCheck
 	case worst.WithNVLS.Fast > 0:
-		markSlow(c, nextWithoutNVLS)
-	default:
-		markSlow(c, profile.NVLSRemedy)
+		next = nextWithoutNVLS
 	}
+	if !hasSlowRings && worst.IsBelowPeers() {
+		kind = conclusion.StepLacksNVLS
+	}
+	c.Slow = true
+	c.Propose(kind, next)
 }
 
 // usualOf returns the tests of NCCL within a node that show its bandwidth. p may be nil.

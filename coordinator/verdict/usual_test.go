@@ -32,8 +32,8 @@ func loggedAt(gbps float64, op collectives.Op, model string, gpus int, hosts ...
 func byYardsticks(t *testing.T, p *profile.Profile, results ...record.Result) conclusion.Conclusion {
 	t.Helper()
 	c := conclusion.Conclusion{Verdict: record.Pass}
-	SetStatedLineRates(p, results)
-	if AddYardsticks(&c, results, ByProfile(p, results)); !c.OK() {
+	setStatedLineRates(p, results)
+	if addYardsticks(&c, results, byProfile(p, results)); !c.OK() {
 		t.Error("a yardstick has changed the status")
 	}
 	return c

@@ -29,14 +29,13 @@ func byH100Profile(t *testing.T, results ...record.Result) Limits {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ByProfile(p, results)
+	return byProfile(p, results)
 }
 
 func ofFile(name string, checks []record.Finding, records ...record.Result) conclusion.Conclusion {
-	loaded := imports.Loaded{Records: records, Results: record.WithoutIncidents(records)}
+	loaded := imports.Loaded{Records: records}
 	loaded.Attachments.Findings = checks
-	c, _, _ := OfFiles([]string{name}, loaded, Limits{})
-	return c
+	return OfFiles([]string{name}, &loaded, nil).Conclusion
 }
 
 func TestCommandsAndAPIAgreeOnTheMinimum(t *testing.T) {
@@ -51,7 +50,7 @@ func TestCommandsAndAPIAgreeOnTheMinimum(t *testing.T) {
 		"resumed without it":      {[]record.Result{intraRun("a", 400, 401), intraRun("a", 400, 0)}, true},
 	} {
 		for who, got := range map[string]conclusion.Conclusion{
-			"run": OfResults(c.results, imports.Ends{}, Limits{}), "report": ofFile("file", nil, c.results...), "API": reports.Conclude(c.results),
+			"run": ofResults(c.results, imports.Ends{}, Limits{}), "report": ofFile("file", nil, c.results...), "API": reports.Conclude(c.results),
 		} {
 			if got.OK() != c.ok {
 				t.Errorf("%s: the verdict of %s is %s", name, who, got.Verdict)
@@ -70,7 +69,7 @@ func TestTheGravestFailureLeads(t *testing.T) {
 	for want, r := range map[string]record.Result{
 		"wrong data": wrong, "--min": intraRun("a", 344, 400), "hgx-h100-ndr": intraRun("a", 344, 0), "": intraRun("a", 346, 0),
 	} {
-		if c := OfResults([]record.Result{r}, imports.Ends{}, byH100Profile(t, r)); c.OK() != (want == "") || !strings.Contains(c.Nodes, want) {
+		if c := ofResults([]record.Result{r}, imports.Ends{}, byH100Profile(t, r)); c.OK() != (want == "") || !strings.Contains(c.Nodes, want) {
 			t.Errorf("%s %q, expected %q", c.Verdict, c.Nodes, want)
 		}
 	}
@@ -112,7 +111,7 @@ func TestVerdictsOfAWatch(t *testing.T) {
 	for want, r := range map[record.Verdict]*drift.Report{
 		record.Unknown: {Rounds: 1}, record.Pass: {Rounds: 1000}, record.Fail: {Rounds: 1000, Gone: []drift.Absence{{Node: "a"}}},
 	} {
-		if c, _ := OfWatch(r); c.Verdict != want {
+		if c := OfWatch(r, "", nil); c.Verdict != want {
 			t.Errorf("%s, expected %s", c.Verdict, want)
 		}
 	}
@@ -160,7 +159,7 @@ func TestAutoSuggestsAProfileWithEnoughGPUs(t *testing.T) {
 		nodes := recordtest.HGXH100(2)
 		nodes.Model, nodes.GPUs = "NVIDIA L40S", gpus
 		r := nodes.Result(record.IntraScope, record.NCCLEngine, 1<<30)
-		if found := ByProfile(profile.NewAuto(), []record.Result{r}).Findings; len(found) != 1 || !strings.HasSuffix(found[0].Want, want) {
+		if found := byProfile(profile.NewAuto(), []record.Result{r}).Findings; len(found) != 1 || !strings.HasSuffix(found[0].Want, want) {
 			t.Errorf("%d GPUs: expected the profile %s in %+v", gpus, want, found)
 		}
 	}
@@ -176,7 +175,7 @@ func TestLimitBeyondGPUMemoryIsNoPass(t *testing.T) {
 	for asked, ok := range map[int64]bool{16 << 30: true, 32 << 30: false} {
 		results := []record.Result{intraRun("a", 400, 0)}
 		results[0].LoweredFrom = asked
-		if c := OfResults(results, imports.Ends{}, ByProfile(p, results)); c.OK() != ok {
+		if c := ofResults(results, imports.Ends{}, byProfile(p, results)); c.OK() != ok {
 			t.Errorf("lowered from %d GiB: %+v", asked>>30, c)
 		}
 	}

@@ -29,34 +29,36 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	if a.Setting != 0 && t.Settings[a.Setting].Unsafe {
 		c.Note = joinClauses("as in the baseline, NCCL_ALGO "+unsafeText, c.Note)
 	}
+	var next string
 	switch a.Outcome {
 	case Confirmed:
-		c.Verdict, c.Advice, c.Next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
+		c.Verdict, c.Advice, next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
 		if a.MeanGain != nil {
 			c.Advice += "; stalls take most of that gain: over all iterations, the speed changes by " + changeText(*a.MeanGain.Change)
 		}
 		if a.Setting == 0 {
-			c.Next = "copy both files to every node, and add the shell lines to your job"
+			next = "copy both files to every node, and add the shell lines to your job"
 		}
 	case Refuted:
 		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)
-		c.Next = keepSettings
+		next = keepSettings
 	case Skipped:
-		c.Next = "install busbw with its tuner plugin on every node, then: " + a.Resume
+		next = "install busbw with its tuner plugin on every node, then: " + a.Resume
 	case Pending:
-		c.Next = a.Resume
+		next = a.Resume
 	case Unplanned:
-		c.Next = "sweep again to confirm the advice"
+		next = "sweep again to confirm the advice"
 		if a.Setting == 0 { // the stored file may be missing, or have other rules
-			c.Next += ", or just write its file: " + a.Resume
+			next += ", or just write its file: " + a.Resume
 		}
 	}
 	if a.Outcome != Refuted {
 		c.Advice = joinClauses(c.Advice, a.Risk)
 	}
 	if t.Advice == nil { // the caller of Tune asked for no confirmation
-		c.Verdict, c.Next = record.Pass, textfmt.Printable(strings.Join(a.Lines, "; "))
+		c.Verdict, next = record.Pass, textfmt.Printable(strings.Join(a.Lines, "; "))
 	}
+	c.Propose(conclusion.StepAdvice, next)
 	if a.disqualified {
 		c.Verdict, c.Data = record.Fail, "FAILED with "+name+": disqualified, regardless of speed"
 	}

@@ -42,11 +42,11 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	}
 	switch {
 	case slices.ContainsFunc(c.Rows, hasWrongData):
-		out.Next = "find the cause of the wrong data before you compare speeds: busbw selftest validates each layer"
+		out.Propose(conclusion.StepWrongData, "find the cause of the wrong data before you compare speeds: busbw selftest validates each layer")
 	case few:
-		out.Next = c.repeatAdvice()
+		out.Propose(conclusion.StepAdvice, c.repeatAdvice())
 	case noisy || notes != nil:
-		out.Next = c.noiseAdvice()
+		out.Propose(conclusion.StepAdvice, c.noiseAdvice())
 	}
 	out.Behind = c.failuresText()
 	c.addUnjudged(&out)

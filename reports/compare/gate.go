@@ -48,7 +48,8 @@ func ApplyGate(c *Comparison, by float64) Gate {
 }
 
 func (g *Gate) leaveUndecided(why, next string) {
-	g.Conclusion.Verdict, g.Conclusion.Nodes, g.Conclusion.Next = record.Unknown, "UNKNOWN: "+why, next
+	g.Conclusion.Verdict, g.Conclusion.Nodes = record.Unknown, "UNKNOWN: "+why
+	g.Conclusion.Propose(conclusion.StepUndecided, next)
 	g.Undecided = joinClauses(why, next)
 }
 

@@ -56,9 +56,11 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	case t.Cures != nil:
 		t.concludeCure(&c)
 	case t.LacksBaseline():
-		c.Verdict, c.Speed, c.Next = record.Unknown, "no result: the baseline failed", t.nextWithoutBaseline()
+		c.Verdict, c.Speed = record.Unknown, "no result: the baseline failed"
+		c.Propose(conclusion.StepAdvice, t.nextWithoutBaseline())
 	case t.AllFailed():
-		c.Verdict, c.Speed, c.Next = record.Unknown, nothingToCompare, nextAfterNoResult
+		c.Verdict, c.Speed = record.Unknown, nothingToCompare
+		c.Propose(conclusion.StepAdvice, nextAfterNoResult)
 	case t.Tests == 0:
 		c.Verdict, c.Advice = record.Unknown, t.untestedText()
 	case a != nil:
@@ -184,6 +186,7 @@ func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 	}
 	c.Note = fmt.Sprintf("differences below %s are within the noise or the margin", textfmt.Percent(noise))
 	gain, gainAt := t.largest(isWinner)
+	next := keepSettings
 	switch hidden := t.inconclusiveText(); {
 	case gain != nil:
 		why := "is not faster over all sizes"
@@ -195,21 +198,22 @@ func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 		c.Advice = fmt.Sprintf("some sizes are faster, but there is no safe advice yet; %s is %s, but %s, and no tuner file can express it",
 			t.label(gain.Setting), t.changeAt(gain, gainAt), why)
 		c.Verdict, c.Note = record.Unknown, cmp.Or(hidden, c.Note)
-		c.Next = cmp.Or(t.FollowUp, "sweep its variables one at a time, at the sizes of your job")
+		next = cmp.Or(t.FollowUp, "sweep its variables one at a time, at the sizes of your job")
 	case hidden != "":
 		c.Verdict, c.Advice, c.Note = record.Unknown, hidden, ""
-		c.Next = fmt.Sprintf("sweep again on idle nodes, with --launches %d and a longer --time", 2*t.Settings[0].Launches)
+		next = fmt.Sprintf("sweep again on idle nodes, with --launches %d and a longer --time", 2*t.Settings[0].Launches)
 	case t.wanted > 0:
 		c.Advice = "no setting is significantly faster over a whole size range, but gains and losses within a range can cancel out"
-		c.Verdict, c.Next = record.Unknown, fmt.Sprintf("sweep again with --launches %d, to judge each size", t.wanted)
+		c.Verdict, next = record.Unknown, fmt.Sprintf("sweep again with --launches %d, to judge each size", t.wanted)
 	case t.unjudged() != nil:
-		c.Verdict, c.Next = record.Unknown, keepSettings
+		c.Verdict = record.Unknown
 		c.Advice = t.keepText() + ": no setting is significantly faster where it could be tested"
 	case t.stallsText() != "":
-		c.Advice, c.Next = t.keepText()+": no setting is significantly faster without stalls", keepSettings
+		c.Advice = t.keepText() + ": no setting is significantly faster without stalls"
 	default:
-		c.Advice, c.Next = t.keepText()+": no setting is significantly faster", keepSettings
+		c.Advice = t.keepText() + ": no setting is significantly faster"
 	}
+	c.Propose(conclusion.StepAdvice, next)
 }
 
 func isWinner(b *Band, e *Entry) bool { return e.Setting == b.Winner }

@@ -56,13 +56,13 @@ func (t *Tuning) concludeCure(c *conclusion.Conclusion) {
 	if slices.Contains(cure.Lines, "export "+conclusion.WithoutP2P) {
 		c.Note = joinClauses(c.Note, conclusion.PeerSettings{}.Repair())
 	}
-	c.Next = "add to your job, and to further sweeps: " + cmp.Or(strings.Join(cure.Lines, "; "), name)
+	c.Propose(conclusion.StepAdvice, "add to your job, and to further sweeps: "+cmp.Or(strings.Join(cure.Lines, "; "), name))
 }
 
 // nextWithoutBaseline returns the next step of a sweep in which the baseline has no result, and no setting cures that.
 func (t *Tuning) nextWithoutBaseline() string {
 	tried := slices.ContainsFunc(t.Settings, func(s Tried) bool { return slices.Contains(s.Lines, "export "+conclusion.WithoutP2P) })
-	if !tried && conclusion.NextAfterErrors(t.baseline) == conclusion.NextWithoutP2P {
+	if kind, _ := conclusion.StepAfterErrors(t.baseline); !tried && kind == conclusion.StepWithoutP2P {
 		return "sweep again with --env " + conclusion.WithoutP2P
 	}
 	return nextAfterNoResult

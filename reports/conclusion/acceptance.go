@@ -135,7 +135,7 @@ func OfEach(all []Acceptance) []Titled {
 			open = a.Nodes
 		}
 		if !a.Time.IsZero() && !slices.ContainsFunc(open, func(n NodeVerdict) bool { return !later[n.Node] }) {
-			c.Note, c.Next = "tested again later", ""
+			c.Supersede("tested again later")
 		}
 		for _, n := range a.Nodes {
 			later[n.Node] = true

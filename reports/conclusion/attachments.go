@@ -75,7 +75,7 @@ func (a *Attachments) Verdict() record.Verdict {
 // and checks. Wrong data always makes it fail.
 func (a *Attachments) Conclude(results []record.Result) Conclusion {
 	switch {
-	case a.Final != nil && a.Final.Nodes == a.Final.limitsMet() && len(a.Findings) > 0:
+	case a.Final != nil && (a.Final.Nodes == "" || a.Final.onlyLimits) && len(a.Findings) > 0:
 		return a.addChecks(*a.Final, len(results) > 0)
 	case a.Final != nil:
 		return *a.Final
@@ -113,7 +113,7 @@ func (a *Attachments) addChecks(c Conclusion, measured bool) Conclusion {
 	if i >= 0 {
 		f := &a.Findings[i]
 		c.Behind = describeFinding(f)
-		c.Next = f.Remedy
+		c.Propose(StepFailedCheck, f.Remedy)
 	}
 	return c
 }

@@ -22,7 +22,7 @@ type Conclusion struct {
 	Behind  string         `json:"behind,omitempty"` // "findings": the straggler or other finding, or that there is none
 	Change  string         `json:"change,omitempty"` // repeated measurements: what got slower, and since when
 	Note    string         `json:"note,omitempty"`   // a caveat that is neither a limit nor a finding
-	Next    string         `json:"next,omitempty"`   // a command or a manual step
+	Next    string         `json:"next,omitempty"`   // a command or a manual step; see Propose
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
 	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
 
@@ -37,8 +37,13 @@ type Conclusion struct {
 	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
 
-	inversion   inversion // the source of Note
+	nextKind    StepKind
+	nextScopes  string    // see Step.Scopes
+	notes       string    // the part of Note before the inversion
+	inversion   inversion // ends Note
+	failure     string    // the reason that Fail has put into Nodes
 	profileMet  string    // the profile whose limits Nodes says are met
+	onlyLimits  bool      // Nodes says nothing else
 	loggedTests string    // the speeds of all tests of several logs; Speed begins with the first of them
 }
 
@@ -53,11 +58,36 @@ func (c *Conclusion) Fail(reason string) {
 	switch {
 	case c.Verdict == record.Fail && c.Nodes != "":
 	case c.Incomplete:
-		c.Nodes = "FAIL: " + reason + "; " + c.Nodes
+		c.failure, c.Nodes = reason, failPrefix+reason+"; "+c.Nodes
 	default:
-		c.Nodes = "FAIL: " + reason
+		c.failure, c.Nodes = reason, failPrefix+reason
 	}
-	c.Verdict = record.Fail
+	c.Verdict, c.onlyLimits = record.Fail, false
+}
+
+const failPrefix = "FAIL: "
+
+// AddFailure is like Fail, but also states the reason if c has another already.
+func (c *Conclusion) AddFailure(reason string) {
+	if c.Fail(reason); c.failure != reason {
+		c.Nodes += "; " + reason
+	}
+}
+
+// Reason returns the first line of a failure without its verdict.
+func (c *Conclusion) Reason() string { return strings.TrimPrefix(c.Nodes, failPrefix) }
+
+// AddNote puts a note before the others, the last of which may end with a command.
+func (c *Conclusion) AddNote(note string) {
+	c.notes, c.Note = joinParts(note, c.notes), joinParts(note, c.Note)
+}
+
+// joinParts joins the parts of a line, either of which may be empty.
+func joinParts(first, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+	return first + "; " + second
 }
 
 // MarkIncomplete says in the first line why the command did not finish. Unless c is a failure, its verdict is then unknown.
@@ -69,7 +99,7 @@ func (c *Conclusion) MarkIncomplete(reason string) {
 	default:
 		c.Verdict, c.Nodes = record.Unknown, "INCOMPLETE: "+reason
 	}
-	c.Incomplete = true
+	c.Incomplete, c.onlyLimits = true, false
 }
 
 // AddUnjudged names nodes, sizes, limits or links that the command was asked to judge, and did not. It leaves the verdict as it is.
@@ -78,6 +108,18 @@ func (c *Conclusion) AddUnjudged(what string) {
 		claim := c.limitsMet()
 		c.Unjudged = strings.TrimPrefix(c.Unjudged+"; "+what, "; ")
 		c.Nodes = strings.Replace(c.Nodes, claim, c.limitsMet(), 1) // no longer "all"
+	}
+}
+
+// AddGaps is AddUnjudged for a conclusion whose first line may already state a pass.
+func (c *Conclusion) AddGaps(gaps ...string) {
+	wasWhole := c.Unjudged == ""
+	for _, gap := range gaps {
+		c.AddUnjudged(gap)
+	}
+	statesPass := c.OK() && c.Nodes != "" && c.Verdict != record.Unknown
+	if statesPass && wasWhole && c.Unjudged != "" {
+		c.Nodes, c.onlyLimits = c.Nodes+"; "+PartlyJudged, false
 	}
 }
 
@@ -123,7 +165,7 @@ func (c *Conclusion) Rows() [][2]string {
 	add(LimitLabel, c.Limit)
 	add(ExpectedLabel, c.Expected)
 	add(PathLabel, c.Path)
-	if c.Nodes != "FAIL: "+c.Behind {
+	if c.Nodes != failPrefix+c.Behind {
 		add(FindingsLabel, c.Behind)
 	}
 	add(ChangeLabel, c.Change)

@@ -17,8 +17,17 @@ const (
 	NextCorrect    = "correct what the error names, and run again"
 )
 
-// NextAfterErrors returns the next step of a run that lacks results. That is NextResume only if a second try can help.
-func NextAfterErrors(results []record.Result) string {
+// StepAfterErrors returns the next step of a run that lacks results. That is StepResume only if a second try can help.
+func StepAfterErrors(results []record.Result) (kind StepKind, text string) {
+	return stepAfterErrors(results, false)
+}
+
+// StepAfterEarlyEnd is StepAfterErrors for a run that has not tried all of its cases.
+func StepAfterEarlyEnd(results []record.Result) (kind StepKind, text string) {
+	return stepAfterErrors(results, true)
+}
+
+func stepAfterErrors(results []record.Result, hasUntriedCases bool) (kind StepKind, text string) {
 	all := sliceutil.Pointers(results)
 	failed := sliceutil.Filter(all, func(r *record.Result) bool { return r.Error != "" })
 	hung := sliceutil.Filter(failed, func(r *record.Result) bool { return r.ErrorKind == record.ErrorHang })
@@ -27,21 +36,13 @@ func NextAfterErrors(results []record.Result) string {
 	networkHasWorked := sliceutil.Count(all, spansNodes) > sliceutil.Count(failed, spansNodes)
 	switch {
 	case slices.ContainsFunc(hung, (*record.Result).MayHaveHungInP2P):
-		return NextWithoutP2P
+		return StepWithoutP2P, NextWithoutP2P
 	case sliceutil.Count(hung, spansNodes) < len(hung):
-		return NextSelftest
+		return StepSelftest, NextSelftest
 	case len(hung) > 0 && !networkHasWorked:
-		return record.SuspectNetwork
-	case refused > 0 && refused == len(failed):
-		return NextCorrect
+		return StepCorrect, record.SuspectNetwork
+	case refused > 0 && refused == len(failed) && !hasUntriedCases:
+		return StepCorrect, NextCorrect
 	}
-	return NextResume
-}
-
-// NextAfterEarlyEnd is NextAfterErrors for a run that has not tried all of its cases.
-func NextAfterEarlyEnd(results []record.Result) string {
-	if next := NextAfterErrors(results); next != NextCorrect {
-		return next
-	}
-	return NextResume
+	return StepResume, NextResume
 }

@@ -26,7 +26,8 @@ func TestResumeOnlyWhereItCanHelp(t *testing.T) {
 		"refused":                   {[]record.Result{goodInside, refused}, NextCorrect, NextResume},
 		"refused, and another lost": {[]record.Result{refused, reset}, NextResume, NextResume},
 	} {
-		if whole, early := NextAfterErrors(c.results), NextAfterEarlyEnd(c.results); whole != c.whole || early != c.endedEarly {
+		_, whole := StepAfterErrors(c.results)
+		if _, early := StepAfterEarlyEnd(c.results); whole != c.whole || early != c.endedEarly {
 			t.Errorf("%s: %q and %q, expected %q and %q", name, whole, early, c.whole, c.endedEarly)
 		}
 	}

@@ -53,7 +53,8 @@ func Tally(fs []record.Finding) string { return record.Tally(findingmerge.Findin
 
 // FromFindings summarizes the findings of checks. next is the step to suggest if no finding has a remedy, or "".
 func FromFindings(fs []record.Finding, next string) Conclusion {
-	c := Conclusion{Verdict: record.Worst(fs), Next: next}
+	c := Conclusion{Verdict: record.Worst(fs)}
+	c.Propose(StepGoOn, next)
 	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + readiness(c.Verdict, fs)
 	if len(fs) == 0 {
 		return c
@@ -63,14 +64,14 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 	benchmark := slices.IndexFunc(fs, isUnjudgedBenchmark)
 	if benchmark >= 0 {
 		c.Data = "not checked: the input holds a benchmark table or error, which only busbw import judges"
-		c.Next = textfmt.Printable(fs[benchmark].Remedy)
+		c.Propose(StepDecide, textfmt.Printable(fs[benchmark].Remedy))
 	}
 	if c.Verdict != record.Fail && c.Verdict != record.Warn {
 		if benchmark < 0 {
 			c.Behind = "none"
 		}
-		if i := slices.IndexFunc(fs, IsGap); i >= 0 && benchmark < 0 && fs[i].Remedy != "" {
-			c.Next = firstStep(textfmt.Printable(fs[i].Remedy))
+		if i := slices.IndexFunc(fs, IsGap); i >= 0 {
+			c.Propose(StepDecide, firstStep(textfmt.Printable(fs[i].Remedy)))
 		}
 		return c
 	}
@@ -83,9 +84,7 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 	if len(groups) > 1 {
 		c.Behind += fmt.Sprintf("; and %d more", len(groups)-1)
 	}
-	if first.Remedy != "" {
-		c.Next = firstStep(textfmt.Printable(first.Remedy))
-	}
+	c.Propose(StepAdvice, firstStep(textfmt.Printable(first.Remedy)))
 	return c
 }
 

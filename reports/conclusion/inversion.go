@@ -5,7 +5,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"busbw/collectives"
 	"busbw/reports/curve"
@@ -27,13 +26,14 @@ func (v inversion) String() string {
 }
 
 // SweepWith gives the advice to sweep, if c has it, a command that reaches the measured nodes. Results do not record one.
-// It replaces Note, so call it before adding to that.
 func (c *Conclusion) SweepWith(command string) {
 	if c.inversion.flags != "" {
-		general := c.inversion.String()
-		c.inversion.command = command
-		c.Note = strings.Replace(c.Note, general, c.inversion.String(), 1)
+		c.setInversion(inversion{c.inversion.what, command, c.inversion.flags})
 	}
+}
+
+func (c *Conclusion) setInversion(v inversion) {
+	c.inversion, c.Note = v, joinParts(c.notes, v.String())
 }
 
 // worstInversion returns the inversion with the largest factor, or the zero value.

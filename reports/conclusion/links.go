@@ -18,7 +18,7 @@ import (
 // straggler.
 func fromLinkTests(measurements []record.Measurement) Conclusion {
 	c := Conclusion{Verdict: record.Pass}
-	c.Next = nextRun
+	c.Propose(StepGoOn, nextRun)
 	var parts []string
 	for _, kind := range []string{naming.Bandwidth, naming.Latency} {
 		tests := selectLinkTests(measurements, kind)
@@ -46,7 +46,8 @@ func fromLinkTests(measurements []record.Measurement) Conclusion {
 			var suspect bool
 			c.Behind, suspect = findSlowLink(tests, median, format)
 			if suspect {
-				c.Next, c.Slow = NextPairs, true
+				c.Slow = true
+				c.Propose(StepStraggler, NextPairs)
 			}
 		}
 	}
@@ -55,7 +56,7 @@ func fromLinkTests(measurements []record.Measurement) Conclusion {
 		c.setValidation(measurements)
 	}
 	if c.Verdict == record.Fail {
-		c.Next = NextCheck
+		c.Propose(StepWrongData, NextCheck)
 	}
 	return c
 }

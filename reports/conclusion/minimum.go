@@ -12,9 +12,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// NextScopes, followed by a list of scopes, is the next step after a minimum that others cannot reach. busbw run adds its flags.
-const NextScopes = "repeat the run with --scope "
-
 // A place is where a minimum must be reached.
 type place struct {
 	op, scope, engine, hosts, unit string
@@ -99,11 +96,13 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 	if len(below) > 1 {
 		c.Speed += fmt.Sprintf("; %d of %d are below it", len(below), len(peaks))
 	}
-	next := NextCheck
-	if !c.Failed() {
-		next = c.explainScope(worst, below, otherScopes(peaks, below), minimum)
+	if others := otherScopes(peaks, below); !c.Failed() && c.explainScope(worst, below, others, minimum) {
+		c.nextScopes = others
+		c.Propose(StepScopes, "repeat the run with --scope "+textfmt.ShellQuote(others))
+	} else {
+		c.Propose(StepMissedMinimum, NextCheck)
 	}
-	c.markMissed(next)
+	c.Found = true
 	c.Fail(fmt.Sprintf("below %s %s GB/s", source, want))
 	return true
 }
@@ -122,27 +121,27 @@ func otherScopes(peaks, below []peak) string {
 // isOfOnePort reports whether a bandwidth is that of one among several ranks of a node.
 func (p peak) isOfOnePort() bool { return p.scope == record.CrossScope && p.of.Groups > 1 }
 
-// explainScope notes if a minimum is missed only in scopes that it cannot be meant for, and returns the next step. A port that has
-// trained down lowers the line rate too, so the note gives that rate, and clears nothing.
-func (c *Conclusion) explainScope(worst peak, below []peak, others string, minimum float64) (next string) {
+// explainScope notes if a minimum is missed only in scopes that it cannot be meant for, and reports whether to repeat the run in the
+// others. A port that has trained down lowers the line rate too, so the note gives that rate, and clears nothing.
+func (c *Conclusion) explainScope(worst peak, below []peak, others string, minimum float64) (repeatInOthers bool) {
 	isOutOfReach := func(p peak) bool { return p.of.Ceiling().Line.GBps > 0 && p.of.Ceiling().GBps < minimum }
 	lacksLineRate := func(p peak) bool { return p.isOfOnePort() && p.of.Ceiling().Line.GBps == 0 }
 	_, fellBack := TCPFallback(&worst.of.Result)
 	var note string
 	switch {
 	case worst.of.LinkTest() || fellBack:
-		return NextCheck
+		return false
 	case sliceutil.All(below, isOutOfReach):
 		note = fmt.Sprintf("scope %s cannot reach the minimum: its line rate allows %s %s",
 			textfmt.SanitizeCell(worst.scope), textfmt.PreciseRate(worst.of.Ceiling().GBps), worst.unit)
 		if others != "" {
 			note += "; if that rate is as ordered, give --scope " + textfmt.ShellQuote(others)
-			next = NextScopes + textfmt.ShellQuote(others)
+			repeatInOthers = true
 		}
 	case sliceutil.All(below, lacksLineRate):
 		note = fmt.Sprintf("only scope cross misses the minimum, and its result is %s; for a minimum of whole nodes, give --scope %s",
 			perText(worst.of), textfmt.ShellQuote(others))
 	}
-	c.Note = strings.Trim(note+"; "+c.Note, "; ")
-	return cmp.Or(next, NextCheck)
+	c.AddNote(note)
+	return repeatInOthers
 }

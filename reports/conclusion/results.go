@@ -10,7 +10,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// Next steps that a command replaces with its own flags before it prints them.
+// Next steps to which a command adds its own flags.
 const (
 	NextPairs   = "busbw pairs"
 	nextRun     = "busbw run"
@@ -45,8 +45,7 @@ func Summarize(results []record.Result) Conclusion {
 	}
 	wrong := record.HasWrongData(results)
 	if !wrong { // tuning can wait
-		c.inversion = worstInversion(compared)
-		c.Note = c.inversion.String()
+		c.setInversion(worstInversion(compared))
 	}
 	c.setValidation(measurements)
 	c.AddUnjudged(GPUGap(results))
@@ -79,17 +78,18 @@ func Summarize(results []record.Result) Conclusion {
 	imported := len(results) > 0 && results[len(results)-1].IsImported()
 	switch {
 	case wrong && imported:
-		c.Next = NextAfterWrongLog(results)
+		c.Propose(StepWrongData, NextAfterWrongLog(results))
 	case wrong:
-		c.Next = "run again with --scope intra, then with --scope cross, to find where data goes wrong"
+		c.Propose(StepWrongData, "run again with --scope intra, then with --scope cross, to find where data goes wrong")
 	case c.Verdict == record.Fail && imported:
-		c.Next = "busbw import on the log shows how each test ended; fix the cause and measure again"
+		c.Propose(StepCorrect, "busbw import on the log shows how each test ended; fix the cause and measure again")
 	case c.Verdict == record.Fail:
-		c.Next = NextAfterErrors(results)
+		c.Propose(StepAfterErrors(results))
 	case slow || slowNetwork != nil:
-		c.Next, c.Slow = NextPairs, true
+		c.Slow = true
+		c.Propose(StepStraggler, NextPairs)
 	case paths.OnlyNVLink():
-		c.Next = NextNetwork
+		c.Propose(StepNetwork, NextNetwork)
 	}
 	return c
 }

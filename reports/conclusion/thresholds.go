@@ -10,14 +10,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// markMissed records a missed limit. next is the step that finds its cause, unless c has one already.
-func (c *Conclusion) markMissed(next string) {
-	c.Found = true
-	if slices.Contains([]string{"", nextRun, NextNetwork, NextWholeLog}, c.Next) || strings.HasPrefix(c.Next, NextScopes) {
-		c.Next = next
-	}
-}
-
 // IsSoakProbe reports whether r is one of the short pair tests of run --soak. They locate a slowdown, and no limit is for them.
 func IsSoakProbe(r *record.Result) bool {
 	return r.Verb == record.RunVerb && r.Scope == record.PairScope
@@ -83,16 +75,16 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		if n := len(below); n > 1 {
 			text += fmt.Sprintf("; %d of %d limits are missed", n, judged)
 		}
-		if c.Note == c.inversion.String() { // tuning can wait
-			c.Note, c.inversion = "", inversion{}
+		if c.inversion != (inversion{}) { // tuning can wait
+			c.setInversion(inversion{})
 		}
-		c.markMissed(NextAccept)
+		c.Found = true
+		c.Propose(StepMissedLimit, NextAccept)
 		c.Fail("misses a limit of " + name + NodesOf(below))
 	case len(warned) > 0:
 		text = fmt.Sprintf("%s gives %s: %s", name, textfmt.Count(len(warned), "warning"), describeFinding(&warned[0]))
-		hasCause := c.Behind != "" && c.Next != "" && !c.Slow
-		if c.OK() && !hasCause && warned[0].Remedy != "" {
-			c.Next = warned[0].Remedy
+		if c.OK() {
+			c.Propose(StepLimitWarning, warned[0].Remedy)
 		}
 	default:
 		c.meetLimits(name)
@@ -125,7 +117,7 @@ func (c *Conclusion) meetLimits(name string) {
 	if !c.OK() {
 		return
 	}
-	c.profileMet = name
+	c.profileMet, c.onlyLimits = name, c.Nodes == ""
 	c.Nodes = strings.TrimPrefix(c.Nodes+"; "+c.limitsMet(), "; ")
 }
 

@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"io"
 	"slices"
 	"strings"
 
@@ -8,11 +9,31 @@ import (
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
-// AddChecks adds the problems that busbw check --from finds in the same text, unless t has them. They become warnings, because
+// A Checker receives the text of a log, and finds in it what busbw check --from does.
+type Checker interface {
+	io.Writer
+	Problems() []record.Finding
+	// ExceededLimit returns its limit in bytes if the text was too long to check, and otherwise 0.
+	ExceededLimit() int64
+}
+
+// check adds the problems in the log of a file, and records if that leaves any out.
+func (t *Text) check(file string, checker Checker) {
+	command := ", run busbw check --from " + textfmt.ShellQuote(file)
+	switch more, limit := t.addChecks(checker.Problems()), checker.ExceededLimit(); {
+	case more > 0:
+		t.unlisted = "for " + textfmt.Count(more, "more finding") + command
+	case t.IsLog && limit > 0:
+		t.unlisted = "a log over " + textfmt.Size(limit) + " is not searched for faults of its nodes; for that" + command
+	}
+}
+
+// addChecks adds the problems that busbw check --from finds in the same text, unless t has them. They become warnings, because
 // only the benchmark decides the exit status. It adds only a few, failures first, and returns how many it has left out.
-func (t *Text) AddChecks(found []record.Finding) (more int) {
+func (t *Text) addChecks(found []record.Finding) (more int) {
 	const maxAdded = 8
 	t.ruleOutMemlock(found)
 	with := func(v record.Verdict) []record.Finding {

@@ -23,11 +23,15 @@ type Ends struct {
 	unread                                  int // runs of which no row could be read, or that have only a summary
 	bad                                     bool
 	texts                                   int
-	broken                                  []string        // the text of each run that failed or hung
-	empty                                   []string        // the texts without a test
-	paths                                   []ncclpath.Path // of each log
-	irregular                               string          // of the first run that has one
-	unchecked                               string          // likewise
+	broken                                  []string         // the text of each run that failed or hung
+	empty                                   []string         // the texts without a test
+	paths                                   []ncclpath.Path  // of each log
+	irregular                               string           // of the first run that has one
+	unchecked                               string           // likewise
+	findings                                []record.Finding // each with its text as the node
+	unreadable                              error            // about the first table of which no row could be read
+	unlisted                                []string         // why, for each log about which busbw check --from may say more
+	hasContent                              bool
 	// The cause and the remedy come from the first bad text that has one.
 	cause, next string
 }
@@ -39,8 +43,19 @@ func (e *Ends) Add(t *Text) {
 	if !t.Own {
 		e.paths = append(e.paths, t.path)
 	}
+	e.hasContent = e.hasContent || !t.IsEmpty()
+	if t.unlisted != "" {
+		e.unlisted = append(e.unlisted, t.unlisted)
+	}
+	for _, f := range t.Findings {
+		f.Node = t.Name
+		e.findings = append(e.findings, f)
+	}
 	for i := range t.Runs {
 		w := &t.Runs[i]
+		if w.State == Unreadable && e.unreadable == nil {
+			e.unreadable = fmt.Errorf("%s:%d: no row of this test's table could be read", t.Name, w.Line)
+		}
 		if e.irregular == "" && w.Irregular != "" {
 			e.irregular = fmt.Sprintf("%s (%s)", w.Irregular, textfmt.SanitizeCell(filepath.Base(w.Run)))
 		}
@@ -89,6 +104,8 @@ func (e *Ends) Join(o Ends) {
 	e.unchecked = cmp.Or(e.unchecked, o.unchecked)
 	e.paths = append(e.paths, o.paths...)
 	e.empty = append(e.empty, o.empty...)
+	e.findings, e.unlisted = append(e.findings, o.findings...), append(e.unlisted, o.unlisted...)
+	e.unreadable, e.hasContent = cmp.Or(e.unreadable, o.unreadable), e.hasContent || o.hasContent
 	if e.cause == "" || o.bad && !e.bad && o.cause != "" {
 		e.cause, e.next = o.cause, o.next
 	}
@@ -97,6 +114,29 @@ func (e *Ends) Join(o Ends) {
 
 // Paths returns the path that NCCL took in each log. It is nil if all texts are results files.
 func (e *Ends) Paths() []ncclpath.Path { return e.paths }
+
+// HasLogs reports whether any text is another benchmark's.
+func (e *Ends) HasLogs() bool { return e.paths != nil }
+
+// HasContent reports whether any text has a record, a run or a finding.
+func (e *Ends) HasContent() bool { return e.hasContent }
+
+// Findings returns what the logs show. They are not checks that have run.
+func (e *Ends) Findings() []record.Finding { return e.findings }
+
+// Unreadable returns an error about the first table of which no row could be read, or nil.
+func (e *Ends) Unreadable() error { return e.unreadable }
+
+// Unlisted returns a note if busbw check --from may say more about the logs, and otherwise "".
+func (e *Ends) Unlisted() string {
+	switch len(e.unlisted) {
+	case 0:
+		return ""
+	case 1:
+		return e.unlisted[0]
+	}
+	return fmt.Sprintf("the findings of %d logs may be incomplete: %s", len(e.unlisted), e.unlisted[0])
+}
 
 const nextCheck = conclusion.NextCheck + "  # on the nodes of the test"
 
@@ -137,12 +177,24 @@ func summarize(f *record.Finding) string {
 	return f.Subject + ": " + strings.TrimPrefix(f.Got, f.Subject+": ")
 }
 
-// MarkFailed adds to the records of a text why it is bad, since a results file has no findings. It does nothing
-// if the text is not bad, or has no other fault than wrong data.
-func (t *Text) MarkFailed(results []record.Result) {
+// Annotate adds to the records of a text what decides its next step, since a results file has no findings.
+func (t *Text) Annotate(results []record.Result) {
 	var ends Ends
 	ends.Add(t)
 	ends.MarkFailed(results)
+	lack := ends.lack(nil)
+	if ends.cause == "" && lack == "" {
+		return
+	}
+	for i := range results {
+		if r := &results[i]; r.Stated != nil {
+			stated := *r.Stated // records may share it
+			stated.Remedy, stated.LogLacks, r.Stated = ends.next, lack, &stated
+			if stated.Failure == "" {
+				stated.Cause = ends.cause
+			}
+		}
+	}
 }
 
 // Failure returns why the texts of e are bad, or "" if they have no other fault than wrong data. results are theirs.
@@ -153,7 +205,7 @@ func (e *Ends) Failure(results []record.Result) string {
 	return cmp.Or(e.cause, e.Reason(nil))
 }
 
-// MarkFailed is like [Text.MarkFailed], for the texts of e.
+// MarkFailed adds to records why the texts of e are bad. It does nothing if they have no other fault than wrong data.
 func (e *Ends) MarkFailed(results []record.Result) {
 	cause := e.Failure(results)
 	if cause == "" {
@@ -170,11 +222,15 @@ func (e *Ends) MarkFailed(results []record.Result) {
 
 // addStored adds what a stored record says about the log from which it was imported.
 func (e *Ends) addStored(r *record.Result) {
-	if cause := r.LogFailure(); cause != "" {
-		e.Join(Ends{bad: true, cause: cause})
-	} else if r.IsImported() && r.Error != "" {
-		e.Join(Ends{bad: true, failed: 1})
+	var stored Ends
+	if r.Stated != nil {
+		stored.cause, stored.next = cmp.Or(r.LogFailure(), r.Stated.Cause), r.Stated.Remedy
 	}
+	if r.IsImported() && r.Error != "" {
+		stored.failed = 1
+	}
+	stored.bad = stored.failed > 0 || r.LogFailure() != ""
+	e.Join(stored)
 }
 
 // Reason says why a conclusion of e and results fails.
@@ -206,7 +262,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		c.Data = "FAILED: wrong data in " + tests(e.wrong)
 	}
 	if (len(measured) == 0 || measured[0].IsImported()) && (wrongRows || e.wrong > 0) {
-		c.Next = conclusion.NextAfterWrongLog(measured)
+		c.Propose(conclusion.StepWrongData, conclusion.NextAfterWrongLog(measured))
 	}
 	if e.unchecked != "" {
 		c.Data += " (" + e.unchecked + ")"
@@ -230,41 +286,61 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	}
 	if e.bad {
 		c.Verdict = record.Fail
-	} else {
-		c.Note = cmp.Or(c.Note, e.irregular)
+	} else if c.Note == "" {
+		c.AddNote(e.irregular)
 	}
-	switch {
+	switch lack := e.lack(measured); {
+	case e.cause != "" && e.bad:
+		c.Behind = e.cause
+		c.Propose(conclusion.StepFailedJob, e.next) // after wrong data, the launcher reports an exit status, which has no remedy
 	case e.cause != "":
 		c.Behind = e.cause
-		// After wrong data, the launcher reports the test's exit status, which has no remedy.
-		if isWrong := wrongRows || e.wrong > 0; !isWrong || e.bad && e.next != "" {
-			c.Next = e.next
-		}
-	case e.truncated+e.partial > 0 && c.Next == "":
-		c.Next = conclusion.NextWholeLog
-	case e.unread > 0 && c.Next == "":
-		c.Next = "import the whole output of the test, as it was printed"
+		c.Propose(conclusion.StepAdvice, e.next)
+	case lack == record.LacksRows:
+		c.Propose(conclusion.StepWholeLog, conclusion.NextWholeLog)
+	case lack == record.LacksTable:
+		c.Propose(conclusion.StepUnreadLog, "import the whole output of the test, as it was printed")
 	}
 	return c
 }
 
-// Gaps names what the texts lack. results are theirs; those that were stored show which of their tests fell short.
-func (e *Ends) Gaps(results []record.Result) (gaps []string) {
-	cut, sparse := map[string]bool{}, map[string]bool{} // by run
+// lack returns what is missing from the texts, or "". results are theirs.
+func (e *Ends) lack(results []record.Result) record.Lack {
+	stores := func(lack record.Lack) bool {
+		return slices.ContainsFunc(results, func(r record.Result) bool { return r.Stated != nil && r.Stated.LogLacks == lack })
+	}
+	switch cut, sparse := e.shortTests(results); {
+	case cut+sparse > 0 || stores(record.LacksRows):
+		return record.LacksRows
+	case e.unread > 0 || stores(record.LacksTable):
+		return record.LacksTable
+	}
+	return ""
+}
+
+// shortTests counts the tests without a summary, and those that lack rows. results are the texts'; stored ones show it themselves.
+func (e *Ends) shortTests(results []record.Result) (cut, sparse int) {
+	isCut, isSparse := map[string]bool{}, map[string]bool{} // by run
 	for i := range results {
 		switch r := &results[i]; {
 		case r.Stated == nil || r.Error != "":
 		case r.Stated.Cut:
-			cut[r.Run] = true
+			isCut[r.Run] = true
 		case r.Stated.MaxBytes > 0:
-			sparse[r.Run] = true
+			isSparse[r.Run] = true
 		}
 	}
-	if n := max(e.truncated, len(cut)); n > 0 {
-		gaps = append(gaps, "the rest of "+tests(n)+" without a summary (truncated or still running)")
+	return max(e.truncated, len(isCut)), max(e.partial, len(isSparse))
+}
+
+// Gaps names what the texts lack. results are theirs.
+func (e *Ends) Gaps(results []record.Result) (gaps []string) {
+	cut, sparse := e.shortTests(results)
+	if cut > 0 {
+		gaps = append(gaps, "the rest of "+tests(cut)+" without a summary (truncated or still running)")
 	}
-	if n := max(e.partial, len(sparse)); n > 0 {
-		gaps = append(gaps, "some of the sizes that "+tests(n)+" planned (rows missing)")
+	if sparse > 0 {
+		gaps = append(gaps, "some of the sizes that "+tests(sparse)+" planned (rows missing)")
 	}
 	if e.unread > 0 {
 		gaps = append(gaps, "the sizes of "+tests(e.unread)+" without a readable row")
@@ -275,9 +351,8 @@ func (e *Ends) Gaps(results []record.Result) (gaps []string) {
 	return gaps
 }
 
-// Attach returns the findings of an import and its conclusion c, for a page or a JUnit report. These are read without the
-// exit status and the summary, so a warning too becomes the first line of the conclusion.
-func (e *Ends) Attach(c conclusion.Conclusion, findings []record.Finding) conclusion.Attachments {
+// Attach returns the findings of an import and its conclusion c, in which a warning too becomes the first line.
+func Attach(c conclusion.Conclusion, findings []record.Finding) conclusion.Attachments {
 	i := slices.IndexFunc(findings, func(f record.Finding) bool { return f.Verdict == record.Warn })
 	if c.OK() && i >= 0 {
 		c.Verdict, c.Nodes = record.Warn, "WARN: "+summarize(&findings[i])
@@ -285,7 +360,7 @@ func (e *Ends) Attach(c conclusion.Conclusion, findings []record.Finding) conclu
 	if _, reason, _ := strings.Cut(c.Nodes, ": "); c.Behind == reason {
 		c.Behind = ""
 	}
-	return conclusion.Attachments{Said: &c, Findings: findings}
+	return conclusion.Attachments{Said: &c, Final: &c, Findings: findings}
 }
 
 func tests(n int) string { return textfmt.Count(n, "test") }

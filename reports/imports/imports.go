@@ -52,7 +52,11 @@ type Text struct {
 	path      ncclpath.Path // of NCCL, in the whole text
 	stored    Ends          // what the records of a results file say about their logs
 	straggler string        // the worst straggler of a training job, in words
+	unlisted  string        // why busbw check --from may say more, with its command
 }
+
+// IsEmpty reports whether a text has no record, run or finding.
+func (t *Text) IsEmpty() bool { return t.Records == 0 && len(t.Runs) == 0 && len(t.Findings) == 0 }
 
 // Run is one run: what one call of a benchmark printed for one communicator.
 type Run = parser.TestRun
@@ -88,11 +92,14 @@ func (l *Loaded) SelectResults() {
 
 // Load reads a whole file into memory: a results file, another benchmark's text or JSON, or a JSON report of
 // busbw check, topo or accept. The file may be compressed. The name "-" means standard input.
-func Load(name string) (l Loaded, err error) {
+func Load(name string) (Loaded, error) { return LoadChecked(name, nil) }
+
+// LoadChecked is like [Load], and adds what a checker finds in a log. checker may be nil.
+func LoadChecked(name string, checker Checker) (l Loaded, err error) {
 	var held store.MemoryBudget
 	const maxBlock = 1024
 	var blocks [][]record.Result // a single slice would be copied each time it grows
-	text, err := File(name, func(r record.Result) error {
+	text, err := CheckedFile(name, checker, func(r record.Result) error {
 		if err := held.Add(&r); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -108,7 +115,6 @@ func Load(name string) (l Loaded, err error) {
 	if text != nil {
 		l.Attachments, l.Warnings = text.Attachments, text.Warnings
 		l.Ends.Add(text)
-		l.Attachments.Findings = append(l.Attachments.Findings, text.Findings...)
 		for _, w := range text.Runs {
 			for _, n := range w.Notes {
 				l.Warnings = append(l.Warnings, w.Run+": "+n)
@@ -121,11 +127,11 @@ func Load(name string) (l Loaded, err error) {
 
 // File is [Read] for a file, for standard input if name is "-", or for a directory of NCCL Inspector dumps.
 func File(name string, emit func(record.Result) error) (*Text, error) {
-	return TeeFile(name, io.Discard, emit)
+	return CheckedFile(name, nil, emit)
 }
 
-// TeeFile is like [File], and writes the decoded text to w, because a pipe cannot be read twice.
-func TeeFile(name string, w io.Writer, emit func(record.Result) error) (*Text, error) {
+// CheckedFile is like [File], and adds what a checker finds in a log. checker may be nil.
+func CheckedFile(name string, checker Checker, emit func(record.Result) error) (*Text, error) {
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
 		return readDir(name, emit)
 	}
@@ -134,11 +140,19 @@ func TeeFile(name string, w io.Writer, emit func(record.Result) error) (*Text, e
 		return nil, err
 	}
 	defer in.Close()
+	shown := name
 	if name == "-" {
-		name = "stdin"
+		shown = "stdin"
 	}
-	in.Tee(w)
-	return Read(in, name, emit)
+	if checker == nil {
+		return Read(in, shown, emit)
+	}
+	in.Tee(checker) // a pipe cannot be read twice
+	text, err := Read(in, shown, emit)
+	if text != nil && !text.IsEmpty() && !text.Own {
+		text.check(name, checker)
+	}
+	return text, err
 }
 
 // ErrNoDumps means that a directory holds no dumps of NCCL Inspector.

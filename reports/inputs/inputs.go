@@ -18,7 +18,12 @@ import (
 )
 
 // Load reads files and directories for one report; see [Expand]. After an error, the result still has the warnings so far.
-func Load(names []string) (all imports.Loaded, err error) {
+func Load(names []string) (imports.Loaded, error) {
+	return LoadChecked(names, func() imports.Checker { return nil })
+}
+
+// LoadChecked is like [Load], and has a new checker read each log.
+func LoadChecked(names []string, newChecker func() imports.Checker) (all imports.Loaded, err error) {
 	files, leftOut, err := Expand(names)
 	if len(leftOut) > 0 {
 		all.Warnings = []string{strings.Join(leftOut, "; ")} // similar warnings would be merged
@@ -28,7 +33,7 @@ func Load(names []string) (all imports.Loaded, err error) {
 	}
 	var parts [][]record.Result
 	for _, file := range files {
-		l, err := imports.Load(file)
+		l, err := imports.LoadChecked(file, newChecker())
 		all.Warnings = append(all.Warnings, l.Warnings...)
 		if err != nil {
 			return all, err
@@ -43,7 +48,7 @@ func Load(names []string) (all imports.Loaded, err error) {
 		all.Records = slices.Concat(parts...)
 	}
 	all.SelectResults()
-	if len(all.Records) == 0 && all.Attachments.Empty() {
+	if !all.Ends.HasContent() && all.Attachments.Empty() {
 		return all, fmt.Errorf("%s: %w", strings.Join(names, ", "), errNoResults)
 	}
 	return all, nil

@@ -265,6 +265,11 @@ type Stated struct {
 	UnequalGroups bool `json:"unequal_groups,omitempty"`
 	// Failure is why the log failed as a whole, although this size has a result.
 	Failure string `json:"failure,omitempty"`
+	// Cause is what the log shows about a missing or slow result, unless Failure says it. Remedy is the step for either.
+	Cause  string `json:"cause,omitempty"`
+	Remedy string `json:"remedy,omitempty"`
+	// LogLacks is what is missing from any test of the log, which may have no record of its own.
+	LogLacks Lack `json:"log_lacks,omitempty"`
 	// Cut is true if the test printed no summary: it failed, was stopped, or its log is truncated.
 	Cut bool `json:"cut,omitempty"`
 	// Crash is the error of the test's launch, also if it came after the table. A scheduler's time limit or cancellation is none.
@@ -275,6 +280,15 @@ type Stated struct {
 	StepBytes  int64 `json:"step_bytes,omitempty"`
 	StepFactor int64 `json:"step_factor,omitempty"`
 }
+
+// A Lack is a part that is missing from a log.
+type Lack string
+
+// The values of Stated.LogLacks.
+const (
+	LacksRows  Lack = "rows"  // a test is truncated, or has skipped sizes
+	LacksTable Lack = "table" // a test has no readable row
+)
 
 func (s *Stated) check() error {
 	for i, v := range [...]*float64{s.Algbw, s.Busbw, s.Peak, s.MessageRate, s.Min, s.P50, s.P99, s.P999, s.Max, s.Stdev} {

@@ -27,8 +27,13 @@ func (b *BenchmarkLog) Write(p []byte) (int, error) {
 	return b.text.Write(p)
 }
 
-// TooLong reports whether the text exceeds MaxBenchmarkBytes.
-func (b *BenchmarkLog) TooLong() bool { return b.tooLong }
+// ExceededLimit returns MaxBenchmarkBytes if the text is longer, and otherwise 0.
+func (b *BenchmarkLog) ExceededLimit() int64 {
+	if b.tooLong {
+		return MaxBenchmarkBytes
+	}
+	return 0
+}
 
 // Problems returns the warnings and failures in the text, except those that package nccllog finds by itself. A part of a text
 // may lack what refutes a finding, so one that is too long has none.

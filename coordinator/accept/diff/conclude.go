@@ -25,9 +25,11 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		Change: c.changedItems(), Note: "each acceptance is one sample, so no change is known to be significant",
 	}
 	c.addUnjudged(&out)
-	out.Nodes, out.Next = c.setback()
-	if len(losses) > 0 && out.Next == "" {
-		out.Next = "repeat the acceptance: a loss that appears again is unlikely to be noise"
+	setback, next := c.setback()
+	out.Nodes = setback
+	out.Propose(conclusion.StepAdvice, next)
+	if len(losses) > 0 {
+		out.Propose(conclusion.StepDecide, "repeat the acceptance: a loss that appears again is unlikely to be noise")
 	}
 	switch {
 	case out.Data != "":

@@ -1,6 +1,6 @@
 title: "OCI's BM.GPU.B300.8, with two planes, each on a PCI function of every NIC"
 sources:
-  - "https://github.com/oracle-quickstart/oci-hpc-oke, docs/recommended-nccl-rccl-parameters-by-shape.md"
+  - "https://github.com/oracle-quickstart/oci-hpc-oke:docs/recommended-nccl-rccl-parameters-by-shape.md"
   - "https://github.com/oracle-quickstart/oci-gpu-quickstarts"
 data_ports_from: "Oracle's NCCL_IB_HCA"
 made_up: "the addresses and the tree; that mlx5_2 to mlx5_5 manage NVSwitches; that mlx5_15 is down"

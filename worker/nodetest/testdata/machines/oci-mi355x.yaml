@@ -1,6 +1,6 @@
 title: "OCI's BM.GPU.MI355X.v0.8, with AMD's GPUs and Pollara NICs"
 sources:
-  - "https://github.com/oracle-quickstart/oci-hpc-oke, docs/recommended-nccl-rccl-parameters-by-shape.md"
+  - "https://github.com/oracle-quickstart/oci-hpc-oke:docs/recommended-nccl-rccl-parameters-by-shape.md"
   - "https://github.com/oracle-quickstart/oci-gpu-quickstarts"
 data_ports_from: "Oracle's NCCL_IB_HCA"
 made_up: "the addresses and the tree"

@@ -1,0 +1,92 @@
+package verdict
+
+import (
+	"slices"
+
+	"busbw/coordinator/measure"
+	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
+	"busbw/reports/imports"
+	"busbw/reports/record"
+)
+
+// A FileVerdict is the verdict on stored results, reports and logs.
+type FileVerdict struct {
+	Verdict
+	Page       conclusion.Attachments // those of the files, and the verdicts on their last pair test
+	Unreadable error                  // a table could not be read, and nothing else has failed
+
+	logged []record.Finding
+}
+
+// OfFiles returns the verdict that busbw import and busbw report share. For busbw's own files, it is that of the commands which wrote
+// them. It gives the records of loaded the line rates of --network. p may be nil.
+func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v FileVerdict) {
+	setStatedLineRates(p, loaded.Records)
+	loaded.SelectResults()
+	v.Limits, v.Page, v.logged = byProfile(p, loaded.Results), loaded.Attachments, loaded.Ends.Findings()
+	c := &v.Conclusion
+	if accepted := slices.Concat(v.Page.Accepted, acceptancesBeside(files, loaded.Records)); len(accepted) > 0 {
+		*c = ofAcceptances(accepted, *loaded, v.Limits)
+	} else {
+		*c = ofRecords(*loaded, v.Limits, &v.Page)
+		addYardsticks(c, loaded.Results, v.Limits)
+		if slices.ContainsFunc(loaded.Records, isOfAcceptance) {
+			c.AddGaps("the nodes of the acceptance, whose verdict is in its report.json")
+		}
+	}
+	v.Changes = addHistory(c, loaded.Records)
+	addChecks(c, *loaded)
+	addUnfinished(c, files, loaded)
+	if c.OK() { // a failure in a log decides the exit status
+		v.Unreadable = loaded.Ends.Unreadable()
+		markEnd(c, v.Unreadable)
+	}
+	if p == nil {
+		addExpectation(c, loaded.Results, files)
+	}
+	adviseUnjudged(c, loaded.Results, v.Limits, files)
+	advisePlan(c, loaded.Results, files)
+	c.AddNote(loaded.Ends.Unlisted())
+	c.FillIn(v.Limits.wordForFiles)
+	return v
+}
+
+// addUnfinished adds the runs, sweeps and acceptances that have not stored all that they planned.
+func addUnfinished(c *conclusion.Conclusion, files []string, loaded *imports.Loaded) {
+	if slices.Contains(files, "-") { // it may be a selection, made with jq
+		c.AddGaps(missingResults(loaded.Results), missingPairTests(loaded.Results))
+	} else {
+		markMissing(c, loaded.Results)
+	}
+	for _, dir := range files {
+		if sweep, err := measure.ReadSweep(dir); err == nil && sweep.Unfinished() != "" {
+			c.MarkIncomplete(sweep.Unfinished())
+		}
+		if measure.LacksVerdict(dir, loaded.Records) {
+			c.MarkIncomplete("the acceptance has not stored a verdict, so no node has passed")
+			c.Propose(conclusion.StepUnfinished, "repeat busbw accept, unless it is still running")
+		}
+	}
+}
+
+// wordForFiles adds the profile to a step. Files do not say how to reach their nodes.
+func (l Limits) wordForFiles(step conclusion.Step) string {
+	switch step.Kind {
+	case conclusion.StepStraggler:
+		return step.Text + l.profile.Flags()
+	case conclusion.StepMissedLimit, conclusion.StepSlowPorts:
+		command := step.Text + " --ssh HOSTS" + l.profile.Flags() + "  # finds the slow part"
+		if l.Notes != nil {
+			return "if the nodes have other ports than assumed, add --network; otherwise: " + command
+		}
+		return command
+	}
+	return step.Text
+}
+
+// Standalone returns the conclusion of logs with their findings and limits, for a page or a JUnit report. These are read without the
+// exit status and the summary, so a warning too becomes the first line.
+func (v *FileVerdict) Standalone() conclusion.Attachments {
+	return imports.Attach(v.Conclusion, slices.Concat(v.logged, v.Limits.Findings))
+}
