@@ -134,6 +134,8 @@ func (f *runFlags) word(step conclusion.Step, got measure.Outcome) string {
 		return resume
 	case conclusion.StepWithoutP2P:
 		return withSetting(conclusion.WithoutP2P, again)
+	case conclusion.StepWithoutLL128:
+		return withSetting(conclusion.WithoutLL128, again) + "  # " + conclusion.WithoutLL128Tell
 	case conclusion.StepNetwork:
 		return withSetting(conclusion.WithoutMNNVL, again)
 	case conclusion.StepSelftest:

@@ -76,27 +76,46 @@ func isNoPass(f record.Finding) bool { return f.Verdict != record.Pass }
 // doubtGPUCount says that a test with few ranks per node is taken to use a part of the node's GPUs, and so of its network.
 // Under the profile Auto nobody has stated their number, so a pass that depends on it becomes a warning.
 func (p *Profile) doubtGPUCount(f record.Finding, l *Limit, g *measurement) record.Finding {
+	used := p.partOfGPUs(l, g)
+	if used == 0 {
+		return f
+	}
+	f.Got += fmt.Sprintf(", taken as %d of a node's %d GPUs", used, p.GPUs.Count)
+	if smaller, least := p.smallerNode(l, g); f.Verdict != record.Fail && smaller != nil {
+		f.Verdict, f.Remedy = record.Warn, "" // the share of the ports decides the step
+		f.Got += fmt.Sprintf(", but a node of only %d would fail its limit of %.6g GB/s", used, least)
+	}
+	return f
+}
+
+// partOfGPUs returns how many of a node's GPUs a test has used, if that lowers its limit, and otherwise 0.
+func (p *Profile) partOfGPUs(l *Limit, g *measurement) int {
 	used := g.result.Ranks / max(1, g.nodes)
 	if g.scope == record.CrossScope {
 		used = max(1, g.result.Groups)
 	}
-	if l.Percent.Network == 0 || p.GPUs == nil || used == 0 || used >= p.GPUs.Count {
-		return f
+	if l.Percent.Network == 0 || p.GPUs == nil || used >= p.GPUs.Count {
+		return 0
 	}
-	f.Got += fmt.Sprintf(", taken as %d of a node's %d GPUs", used, p.GPUs.Count)
+	return used
+}
+
+// smallerNode returns the profile of a node with only the GPUs of a test and all ports, and its limit in GB/s, if the test may have
+// run on such nodes and misses that limit. Otherwise it returns nil.
+func (p *Profile) smallerNode(l *Limit, g *measurement) (_ *Profile, least float64) {
+	used := p.partOfGPUs(l, g)
 	n := p.networkFor(p.found.Network)
-	if f.Verdict == record.Fail || !p.mayBeAllGPUs(used, n) {
-		return f
+	if used == 0 || !p.mayBeAllGPUs(used, n) {
+		return nil, 0
 	}
 	smaller, share := *p, *l
 	smaller.GPUs = new(*p.GPUs)
 	smaller.GPUs.Count = used
 	share.AtLeast, _ = smaller.product(l, n)
-	if least := share.at(g); g.gbps < least.Value() {
-		f.Verdict, f.Remedy = record.Warn, "state gpus.count in a profile of your own (busbw profile show)"
-		f.Got += fmt.Sprintf(", but a node of only %d would fail its limit of %.6g GB/s", used, least.Value())
+	if limit := share.at(g); g.gbps < limit.Value() {
+		return &smaller, limit.Value()
 	}
-	return f
+	return nil, 0
 }
 
 // mayBeAllGPUs reports whether a node with network n may have only so many GPUs. An assumed network is that of the
@@ -148,14 +167,41 @@ func (p *Profile) WithoutLimit(results []record.Result) []*record.Result {
 	return sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return !judged[testOf(r)] })
 }
 
-// warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
-func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
+// MeetOnlyAsPart returns the results of the tests that meet a limit only as a part of a larger node. It spares those that reach the
+// prediction for the smaller node, because on hundreds of nodes even 1 GiB is a small size.
+func (p *Profile) MeetOnlyAsPart(results []record.Result, predictorOf func(*Profile) Predictor) []*record.Result {
+	measurements, isOpen := p.measurements(results, nil, true), map[testKey]bool{}
+	ofGroup := byGroup(measurements)
+	for i := range p.Limits {
+		l := &p.Limits[i]
+		for _, best := range l.pick(measurements, false) {
+			smaller, _ := p.smallerNode(l, &best)
+			if smaller == nil || p.judgeMeasurement(l, &best).Verdict != record.Pass {
+				continue
+			}
+			last := largestSize(l, &best, ofGroup[best.group])
+			if band, ok := smaller.band(predictorOf(smaller), last); !ok || last.gbps < band.Slow {
+				isOpen[testOf(best.result)] = true
+			}
+		}
+	}
+	return sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return isOpen[testOf(r)] })
+}
+
+// largestSize returns the largest size of a test that a limit covers. best is any of its sizes.
+func largestSize(l *Limit, best *measurement, ofGroup []measurement) *measurement {
 	last := best
 	for i := range ofGroup {
 		if g := &ofGroup[i]; l.covers(g) && g.outranks(last) {
 			last = g
 		}
 	}
+	return last
+}
+
+// warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
+func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
+	last := largestSize(l, best, ofGroup)
 	if limit := l.at(last); f.Verdict == record.Pass && straggler.LargestSize.Slow(last.gbps, limit.Value()) {
 		f.Verdict = record.Warn
 		f.Got += fmt.Sprintf(", but only %s GB/s at %s", textfmt.PreciseRate(last.gbps), last.result.SizeText())

@@ -134,7 +134,10 @@ func (p *Profile) predictedFinding(g *measurement, band Band) record.Finding {
 	if least := hopelessShare * band.Slow; g.gbps < least {
 		f.Verdict = record.Warn
 		f.Want = fmt.Sprintf("at least %s GB/s (%.0f %% of the slow end of that prediction)", textfmt.PreciseRate(least), 100*hopelessShare)
-		f.Remedy = "check the transport in NCCL's log (NCCL_DEBUG=INFO), or run busbw accept with this profile"
+		f.Remedy = "run busbw accept with this profile"
+		if hasDebugLines := g.result.Effective[record.NCCLTransports] != ""; !hasDebugLines {
+			f.Remedy = "check the transport in NCCL's log (NCCL_DEBUG=INFO), or " + f.Remedy
+		}
 	}
 	return f
 }

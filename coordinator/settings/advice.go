@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/reports/record"
 )
 
@@ -37,9 +38,9 @@ func (v Variant) LimitedTo(results, baseline []record.Result) Variant {
 	before := map[string]string{algorithmName: valueIn(baseline, algorithmName), protocolName: valueIn(baseline, protocolName)}
 	list := func(name, op string) string {
 		if value, set := v.Settings[name]; set && ran[op] {
-			return listFor(value, op)
+			return ncclenv.ListFor(value, op)
 		}
-		return listFor(before[name], op)
+		return ncclenv.ListFor(before[name], op)
 	}
 	limited := v
 	limited.Settings = maps.Clone(v.Settings)
@@ -55,7 +56,7 @@ func (v Variant) LimitedTo(results, baseline []record.Result) Variant {
 			if own != "" {
 				entries = append(entries, op+":"+own)
 			}
-			changed = changed || own != listFor(before[name], op)
+			changed = changed || own != ncclenv.ListFor(before[name], op)
 		}
 		if _, set := v.Settings[name]; changed {
 			limited.Settings[name] = strings.Join(entries, ";")
@@ -89,7 +90,7 @@ func valueIn(results []record.Result, name string) (value string) {
 // ForcesLL128 reports whether the variant names LL128 as a protocol to use.
 func (v Variant) ForcesLL128() bool {
 	return slices.ContainsFunc(prefixedOps, func(op string) bool {
-		list := strings.ToUpper(listFor(v.Settings[protocolName], op))
+		list := strings.ToUpper(ncclenv.ListFor(v.Settings[protocolName], op))
 		return !strings.HasPrefix(list, "^") && strings.Contains(list, "LL128")
 	})
 }
@@ -99,7 +100,7 @@ func (v Variant) ForcesLL128() bool {
 func (v Variant) LacksFallback(results []record.Result) bool {
 	return slices.ContainsFunc(results, func(r record.Result) bool {
 		op := strings.ReplaceAll(r.Op, "_", "")
-		list, excludes := strings.CutPrefix(strings.ToLower(listFor(v.Settings[algorithmName], op)), "^")
+		list, excludes := strings.CutPrefix(strings.ToLower(ncclenv.ListFor(v.Settings[algorithmName], op)), "^")
 		allows := func(name string) bool { return slices.Contains(strings.Split(list, ","), name) != excludes }
 		hasFallback := list == "" || allows("ring") || op == "allreduce" && allows("tree")
 		return slices.Contains(prefixedOps, op) && !hasFallback
@@ -111,18 +112,4 @@ func lacksPrefixes(r record.Result) bool {
 	var major, minor int
 	_, err := fmt.Sscanf(r.Effective[record.NCCLVersion], "%d.%d", &major, &minor)
 	return err == nil && major == 2 && minor < 24
-}
-
-// listFor returns the list that a value such as "Ring;allreduce:Tree" gives an operation, or "". As in NCCL's
-// parseList, the last entry that applies wins.
-func listFor(value, prefix string) (list string) {
-	for entry := range strings.SplitSeq(value, ";") {
-		switch name, rest, prefixed := strings.Cut(entry, ":"); {
-		case !prefixed && entry != "":
-			list = entry
-		case strings.EqualFold(name, prefix):
-			list = rest
-		}
-	}
-	return list
 }

@@ -24,10 +24,28 @@ type testID struct {
 
 func testOf(r *record.Result) testID { return testID{r.Run, r.Op, r.Scope, r.Engine, r.Ranks, r.Nodes} }
 
-// A portShare is the best size of a test between nodes.
+// A portShare is one size of a test between nodes.
 type portShare struct {
 	result      *record.Result // nil if the test has no line rate
 	gbps, share float64
+}
+
+// maxRiseOfFlatRate is how much faster than the sizes up to a quarter of it the last one may be, for the rate to have stopped rising.
+// It is our choice.
+const maxRiseOfFlatRate = 1.1
+
+// lastShare returns the share at the largest size of a test. It is zero if that size is too small to show the bandwidth.
+func lastShare(sizes []*record.Result) portShare {
+	largest := slices.Max(sliceutil.Map(sizes, (*record.Result).NominalBytes))
+	last := bestShare(sliceutil.Filter(sizes, func(r *record.Result) bool { return r.NominalBytes() == largest }))
+	if largest >= minLimitBytes {
+		return last
+	}
+	earlier := bestShare(sliceutil.Filter(sizes, func(r *record.Result) bool { return r.NominalBytes() <= largest/4 }))
+	if hasStoppedRising := last.gbps <= maxRiseOfFlatRate*earlier.gbps; largest >= minBandwidthBytes && hasStoppedRising {
+		return last
+	}
+	return portShare{}
 }
 
 // bestShare counts the traffic of a ring where algorithms differ. One that sends less is limited by NVLink before it fills the ports.
@@ -53,10 +71,10 @@ func isLowShare(share float64) bool { return straggler.LineRate.Slow(share, 1) }
 func portShares(results []*record.Result) []portShare {
 	rated := sliceutil.Filter(results, func(r *record.Result) bool {
 		usesAllPorts := usesNCCL(r) || r.Auto && r.InGPU() // a native algorithm that the user named may use only one
-		shouldFillPorts := r.HasStandardScope() && usesAllPorts && isLarge(r)
+		shouldFillPorts := r.HasStandardScope() && usesAllPorts && r.Error == ""
 		return r.IsOfRunOrImport() && r.Limit != nil && shouldFillPorts
 	})
-	all := sliceutil.Filter(sliceutil.Map(sliceutil.GroupBy(rated, testOf), bestShare), func(s portShare) bool { return s.result != nil })
+	all := sliceutil.Filter(sliceutil.Map(sliceutil.GroupBy(rated, testOf), lastShare), func(s portShare) bool { return s.result != nil })
 	slices.SortStableFunc(all, func(a, b portShare) int { return cmp.Compare(a.share, b.share) })
 	return all
 }
@@ -94,7 +112,8 @@ func addPortShare(c *conclusion.Conclusion, results []record.Result, limits Limi
 		fillsPorts[s.hosts()] = !isLowShare(s.share) // the highest comes last
 	}
 	slow := sliceutil.Filter(open, func(s portShare) bool {
-		isExplained := s.fillsPortsOfOneRank() || s.mayLackChannels() && fillsPorts[s.hosts()]
+		mayHaveFullPorts := fillsPorts[s.hosts()] || !isLarge(s.result) // at smaller sizes, the other tests have not filled them yet
+		isExplained := s.fillsPortsOfOneRank() || s.mayLackChannels() && mayHaveFullPorts
 		return isLowShare(s.share) && !isExplained
 	})
 	hasOnlyShares := limits.profile != nil && !limits.JudgedAny() && len(open) > 0

@@ -9,6 +9,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
+	"busbw/reports/imports"
 	"busbw/reports/record"
 )
 
@@ -65,6 +66,77 @@ func TestWhatExcusesALowShare(t *testing.T) {
 	} {
 		if got := byYardsticks(t, withPorts(8), c.results...); got.Slow != c.isSlow {
 			t.Errorf("%s: slow is %t: %s", name, got.Slow, got.Note)
+		}
+	}
+}
+
+// curve returns a test on two nodes with eight H20, which have no limit. Its sizes double up to last.
+func curve(op collectives.Op, last int64, gbps ...float64) (results []record.Result) {
+	for i, rate := range gbps {
+		r := loggedAt(rate, op, modelH20, 8, "a", "b")
+		size := last >> (len(gbps) - 1 - i)
+		r.Seconds[0] *= float64(size) / float64(r.Bytes)
+		r.Bytes = size
+		results = append(results, r)
+	}
+	return results
+}
+
+func TestTheShareIsThatOfTheLastSizeIfItShowsBandwidth(t *testing.T) {
+	for name, c := range map[string]struct {
+		last int64
+		gbps []float64
+		slow string // the share, if the test is slow
+	}{
+		"a collapse":                {8 << 30, []float64{368, 368, 100}, "25 %"},
+		"a dip":                     {8 << 30, []float64{368, 100, 368}, ""},
+		"still rising at 1 GiB":     {1 << 30, []float64{50, 100, 200}, "50 %"},
+		"still rising":              {512 << 20, []float64{100, 110, 111}, ""},
+		"risen by 9 %":              {512 << 20, []float64{100, 105, 109}, "27 %"},
+		"flat only since the half":  {512 << 20, []float64{50, 100, 100}, ""},
+		"fallen from a small size":  {128 << 20, []float64{100, 20, 40, 80}, "20 %"},
+		"flat at 16 MiB":            {16 << 20, []float64{40, 40, 40}, "10 %"},
+		"flat at 8 MiB":             {8 << 20, []float64{40, 40, 40}, ""},
+		"no size up to the quarter": {128 << 20, []float64{40, 40}, ""},
+		"flat and fast":             {128 << 20, []float64{300, 300, 300}, ""},
+	} {
+		got := byYardsticks(t, withPorts(8), curve(collectives.AllGather, c.last, c.gbps...)...)
+		if got.Slow != (c.slow != "") || got.Slow && !strings.Contains(got.Note, "reaches "+c.slow) {
+			t.Errorf("%s: slow is %t: %s", name, got.Slow, got.Note)
+		}
+	}
+}
+
+func TestFewChannelsExcuseASmallSendRecvDownToOneChannel(t *testing.T) {
+	for gbps, isSlow := range map[float64]bool{15: false, 12: true} {
+		results := curve(collectives.SendRecv, 128<<20, gbps, gbps, gbps)
+		for i := range results {
+			results[i].Nodes, results[i].Ranks, results[i].Hosts = 3, 24, []string{"a", "b", "c"}
+		}
+		if got := byYardsticks(t, withPorts(8), results...); got.Slow != isSlow {
+			t.Errorf("%g GB/s: slow is %t: %s", gbps, got.Slow, got.Note)
+		}
+	}
+}
+
+// The rates of 2 and 540 nodes that are not slow are those of argonne-lcf/alcf-nccl-tests.
+func TestNodesWithFewGPUsHaveTheShareOfTheirPorts(t *testing.T) {
+	for _, c := range []struct {
+		nodes  int
+		gbps   float64
+		isSlow bool
+	}{{2, 36.8, false}, {2, 20, true}, {540, 29.1, false}, {540, 18.7, true}} {
+		var hosts []string
+		for i := range c.nodes {
+			hosts = append(hosts, fmt.Sprint("n", i))
+		}
+		r := loggedAt(c.gbps, collectives.AllReduce, "NVIDIA A100-SXM4-40GB", 4, hosts...)
+		r.Bytes, r.Seconds[0] = r.Bytes/8, r.Seconds[0]/8
+		p := profile.NewAuto().WithNetwork(record.Network{Ports: 2, Gbps: 200})
+		got := OfFiles([]string{"log"}, &imports.Loaded{Records: []record.Result{r}}, p)
+		want := map[bool]conclusion.StepKind{true: conclusion.StepSlowPorts}[c.isSlow]
+		if got.Step().Kind != want || !got.OK() {
+			t.Errorf("%g GB/s on %d nodes: %s, next %q", c.gbps, c.nodes, got.Verdict, got.Next)
 		}
 	}
 }

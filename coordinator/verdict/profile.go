@@ -21,7 +21,7 @@ type Limits struct {
 	profile      *profile.Profile
 	obstacle     string           // why a run could not measure what the limits are for; "" if unknown
 	rated        []*record.Result // copies of the results, with the line rates of the ports that the limits assume
-	withoutLimit []*record.Result // those of rated to which no limit applies
+	withoutLimit []*record.Result // those of rated to which no limit applies, or only that for a part of a node
 	beyondMemory []string         // the limits whose sizes were asked for, but do not fit the GPUs
 }
 
@@ -51,6 +51,7 @@ func byProfile(p *profile.Profile, results []record.Result) Limits {
 		fitted := p.For(profile.FoundInResults(byNetwork[n]))
 		l.Findings = append(l.Findings, fitted.Rates(byNetwork[n], plan.PredictorOf(fitted))...)
 		l.withoutLimit = append(l.withoutLimit, fitted.WithoutLimit(byNetwork[n])...)
+		l.withoutLimit = append(l.withoutLimit, fitted.MeetOnlyAsPart(byNetwork[n], plan.PredictorOf)...)
 		l.beyondMemory = append(l.beyondMemory, fitted.BeyondMemory(byNetwork[n])...)
 		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
 		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {

@@ -77,10 +77,8 @@ func Summarize(results []record.Result) Conclusion {
 	// The flags of busbw are of no use for another tool's results.
 	imported := len(results) > 0 && results[len(results)-1].IsImported()
 	switch {
-	case wrong && imported:
-		c.Propose(StepWrongData, NextAfterWrongLog(results))
 	case wrong:
-		c.Propose(StepWrongData, "run again with --scope intra, then with --scope cross, to find where data goes wrong")
+		c.Propose(StepAfterWrongData(results))
 	case c.Verdict == record.Fail && imported:
 		c.Propose(StepCorrect, "busbw import on the log shows how each test ended; fix the cause and measure again")
 	case c.Verdict == record.Fail:
@@ -108,14 +106,6 @@ func (c *Conclusion) setSpeed(measurements []record.Measurement) headline {
 		c.Limit = all[0].limitText(len(all) > 1)
 	}
 	return all[0]
-}
-
-// NextAfterWrongLog returns the next step after wrong data in another tool's results.
-func NextAfterWrongLog(results []record.Result) string {
-	if slices.ContainsFunc(results, func(r record.Result) bool { return r.Nodes == 1 && r.HasWrongData() }) {
-		return "busbw selftest  # on that node: it finds the layer in which data goes wrong"
-	}
-	return "measure again within one node, then between nodes, to find where data goes wrong"
 }
 
 // LoweredSizes names the sizes that a run has left out because they exceed the memory of its GPUs, or returns "".

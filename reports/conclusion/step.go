@@ -40,7 +40,9 @@ const (
 	StepResume        // a second try can measure what is missing
 	StepSelftest      // a test hung within a node
 	StepWithoutP2P    // a test may have hung in peer access
+	StepUnknownCause  // a log's job failed, and does not say why
 	StepWrongData     // find where data goes wrong
+	StepWithoutLL128  // data goes wrong on NCCL between nodes
 	StepFailedJob     // the remedy of the error that ended a log's job
 	StepUnfinished    // the command must be repeated as a whole
 	StepChange        // something became slower over time

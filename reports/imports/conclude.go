@@ -262,7 +262,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		c.Data = "FAILED: wrong data in " + tests(e.wrong)
 	}
 	if (len(measured) == 0 || measured[0].IsImported()) && (wrongRows || e.wrong > 0) {
-		c.Propose(conclusion.StepWrongData, conclusion.NextAfterWrongLog(measured))
+		c.Propose(conclusion.StepAfterWrongData(measured))
 	}
 	if e.unchecked != "" {
 		c.Data += " (" + e.unchecked + ")"
@@ -292,7 +292,8 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	switch lack := e.lack(measured); {
 	case e.cause != "" && e.bad:
 		c.Behind = e.cause
-		c.Propose(conclusion.StepFailedJob, e.next) // after wrong data, the launcher reports an exit status, which has no remedy
+		c.Propose(conclusion.StepFailedJob, e.next)
+		c.Propose(conclusion.StepUnknownCause, nccllog.UnknownRemedy(""))
 	case e.cause != "":
 		c.Behind = e.cause
 		c.Propose(conclusion.StepAdvice, e.next)

@@ -55,7 +55,8 @@ type Log struct {
 	setByPlugin []string
 	initialized bool // a communicator
 	hasRows     bool
-	nodes       int // of the largest communicator; 0 if unknown
+	hasMessages bool // NCCL_DEBUG was set
+	nodes       int  // of the largest communicator; 0 if unknown
 	finished    bool
 
 	// Line numbers for evidence.
@@ -108,6 +109,7 @@ func (l *Log) Parse(line []byte, number int) (rest []byte) {
 	if level == "" {
 		return line
 	}
+	l.hasMessages = true
 	origin := lineprefix.ParseOrigin(head, l.LastHost)
 	if origin.Host != nil && string(origin.Host) != l.LastHost && len(origin.Host) < 256 {
 		l.LastHost = string(origin.Host)

@@ -42,10 +42,13 @@ func otherNetworkFinding(entries map[string]string) (f record.Finding, ok bool) 
 	return f, f.Subject != ""
 }
 
-// RemedyForUnknown returns what to do about an error that ended the job, and is not in the table of causes.
-func (l *Log) RemedyForUnknown() string {
+// RemedyForUnknown returns what to do about an error that ended the job, and is not in the table of causes. host may be "".
+func (l *Log) RemedyForUnknown(host string) string {
 	if f, ok := otherNetworkFinding(l.networkDifferences()); ok {
 		return "on " + f.Subject + ", " + f.Got + ": " + f.Remedy
 	}
-	return UnknownRemedy
+	if !l.hasMessages {
+		return UnknownRemedy(host) + "; if it passes, repeat the job with NCCL_DEBUG=INFO"
+	}
+	return UnknownRemedy(host)
 }

@@ -150,12 +150,9 @@ func (s *resultTable) findings(heading string) []pageFinding {
 			rows[remark.Text] = append(rows[remark.Text], s.rowName(m))
 		}
 		if m.HasWrongData() {
-			remedy := "Run again with --scope intra, then with --scope cross, to find where data goes wrong."
-			if m.IsImported() {
-				remedy = "Measure again on one node, then between nodes, to find where data goes wrong."
-			}
 			where := []string{heading + ": " + s.rowName(m)}
-			out = append(out, pageFinding{"bad", m.WrongElementsText(), where, "The times of this row are invalid. " + remedy})
+			const remedy = "The times of this row are invalid. The conclusion says how to find the cause."
+			out = append(out, pageFinding{"bad", m.WrongElementsText(), where, remedy})
 		}
 	}
 	for text, i := range index {

@@ -93,11 +93,16 @@ type failure struct {
 	text   string // of the first message
 	line   int
 	remedy string
+	host   string // that the first message names, or ""
 	count  int
 	who    []string // ranks or hosts, in order
 }
 
-var failingHost = lazyregexp.New(`^\s*([\w.-]+): Test `)
+var (
+	failingHost = lazyregexp.New(`^\s*([\w.-]+): Test `)
+	// "srun: error: n1: task 3: Killed", and "mpirun noticed that process rank 3 with PID 9 on node n1 exited"
+	launchersHost = lazyregexp.New(`srun: error: ([\w.-]+): tasks? | on node ([\w.-]+) exited`)
+)
 
 // namesFailedProgram reports whether a line is a message of the shell or the loader, which looks like the test's command.
 func namesFailedProgram(t []byte) bool {
@@ -119,14 +124,17 @@ func (s *Reader) parseFailure(t []byte) bool {
 		if !contains(t, message.text) || message.kind == failConnect && nccllog.IsFailedAttempt(string(t)) {
 			continue
 		}
-		who := ""
+		who, host := "", ""
 		if s.Label != "" {
 			who = "rank " + s.Label[strings.LastIndexByte(s.Label, ',')+1:]
 		}
 		if m := failingHost.FindSubmatch(t); m != nil {
-			who = strings.TrimPrefix(who+" on "+string(m[1]), " on ")
+			host = string(m[1])
+			who = strings.TrimPrefix(who+" on "+host, " on ")
+		} else if m := launchersHost.FindSubmatch(t); m != nil {
+			host = string(m[1]) + string(m[2])
 		}
-		f.add(failure{kind: message.kind, remedy: message.remedy, line: s.LineNo}, t, who)
+		f.add(failure{kind: message.kind, remedy: message.remedy, line: s.LineNo, host: host}, t, who)
 		return true
 	}
 	return false
@@ -188,7 +196,8 @@ func (j *Job) Report(s *parser.Sink) {
 	if f, ok := j.NCCL.FaultFinding(s.Name); ok {
 		s.Findings = append(s.Findings, f)
 	}
-	s.Findings = append(s.Findings, j.failures.findings(s.Name, j.NCCL)...)
+	hasWrongData := slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.Failed })
+	s.Findings = append(s.Findings, j.failures.findings(s.Name, j.NCCL, hasWrongData)...)
 	if f, ok := j.NCCL.FailureFinding(s.Name); ok && record.Worst(s.Findings) != record.Fail {
 		s.Findings = append(s.Findings, f)
 	}
@@ -221,7 +230,7 @@ func singleNode(runs []parser.TestRun) bool {
 
 // findings returns one finding per kind of failure. An error code of NCCL or a launcher reveals little, so the first
 // such failure is explained by the first known cause in the log, or else by the fatal warning.
-func (f *failures) findings(file string, log *nccllog.Log) (findings []record.Finding) {
+func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (findings []record.Finding) {
 	cause, causeLine, haveCause := log.FirstCause()
 	fatal, haveFatal := log.FatalError()
 	haveFatal = haveFatal && !haveCause && log.FailedCompletion() == ""
@@ -243,16 +252,20 @@ func (f *failures) findings(file string, log *nccllog.Log) (findings []record.Fi
 			found.Got, found.Remedy = own.What+": "+found.Got, own.Remedy
 			haveCause = haveCause && own.Cause != cause.Cause
 		case k.remedy != "":
+		case hasWrongData && k.kind != failNCCL && isVague && !haveCause: // it only repeats the exit status
 		case isVague && haveCause:
 			found.Got, found.Remedy = cause.What+": "+found.Got, cause.Remedy
 			found.Evidence = append(found.Evidence, causeLine.Evidence(file))
 			haveCause = false
 		case isVague && haveFatal && !slices.ContainsFunc(f.kinds, func(other failure) bool { return other.line == fatal.Line }):
-			found.Got, found.Remedy = found.Got+"; the closest message: "+fatal.Text, log.RemedyForUnknown()
+			found.Got += "; the closest message: " + fatal.Text
+			found.Remedy = log.RemedyForUnknown(cmp.Or(nccllog.Host(fatal.Text), k.host))
 			found.Evidence = append(found.Evidence, fatal.Evidence(file))
 			haveFatal = false
 		case k.kind == failNCCL:
-			found.Remedy = "run it again with NCCL_DEBUG=WARN: the first warning is usually closest to the cause"
+			found.Remedy = log.RemedyForUnknown(k.host)
+		case len(findings) == 0: // later failures follow from it
+			found.Remedy = nccllog.UnknownRemedy(k.host)
 		}
 		findings = append(findings, found)
 	}

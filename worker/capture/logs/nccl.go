@@ -218,7 +218,7 @@ func hasFailure(found []record.Finding, id string) bool {
 // messageFinding returns a finding about a message of NCCL. It names the usual cause, unless a finding has judged that cause.
 func messageFinding(node, line string, verdict record.Verdict, found []record.Finding) record.Finding {
 	f := record.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: verdict,
-		Got: "warning of unknown cause", Want: "no such message", Remedy: nccllog.UnknownRemedy,
+		Got: "warning of unknown cause", Want: "no such message", Remedy: nccllog.UnknownRemedy(node),
 		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}}}
 	d, ok := nccllog.Diagnose(line)
 	if ok && !slices.ContainsFunc(found, func(other record.Finding) bool { return isOfCause(other.ID, d.ID) }) {
