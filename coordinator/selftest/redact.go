@@ -15,7 +15,7 @@ func (r *Report) redact(text string) string {
 }
 
 // jsonString matches a string in JSON, after its key if that is the name of a variable.
-var jsonString = lazyregexp.New(`(?:"([A-Z][A-Z0-9_]*)": ?)?("(?:[^"\\]|\\.)*")`)
+var jsonString = lazyregexp.New(`(?:"([A-Za-z][A-Za-z0-9_]*)": ?)?("(?:[^"\\]|\\.)*")`)
 
 // redactJSON redacts each string by itself, so that escapes hide no secret and the JSON stays valid.
 func (r *Report) redactJSON(data []byte) (out []byte) {
@@ -33,9 +33,9 @@ func (r *Report) redactJSON(data []byte) (out []byte) {
 
 func (r *Report) redactFile(path string, data []byte) string {
 	if strings.HasSuffix(path, ".json") || strings.HasSuffix(path, ".jsonl") {
-		return string(r.redactJSON(data))
+		return record.RedactHomes(string(r.redactJSON(data)))
 	}
-	return r.redact(string(data))
+	return record.RedactHomes(r.redact(string(data)))
 }
 
 // redacted returns a redacted copy of a value. Text that is wrapped or cut no longer shows where a secret ends.

@@ -14,7 +14,9 @@ const minSecretBytes = 8
 
 var (
 	// assignment matches a variable up to its value, as shells, nccl.conf, JSON and NCCL's log write it.
-	assignment = lazyregexp.New(`\b([A-Z][A-Z0-9_]*)(?:[ \t]*=[ \t]*|": ?| set by environment to )`)
+	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|": ?| set by environment to )`)
+	// verbsKey matches the keys of InfiniBand, such as P_Key, which are no secrets.
+	verbsKey = lazyregexp.New(`^(?i:[pqlr]_key)$`)
 	// assignedValue matches a value that is already redacted, or is in quotes. Nothing marks the end of any other value,
 	// so that takes the rest of the line.
 	assignedValue = lazyregexp.New(`^(?:(\(redacted\)|(?:'[^']*'|\\')+|"(?:[^"\\]|\\.)*")(?:$|[\s,;.)}])|(.+))`)
@@ -23,6 +25,12 @@ var (
 	// urlQuery matches the query and fragment of a URL. Each service has its own name for the token in them.
 	urlQuery = lazyregexp.New(`(://[^\s?#]*[?#])\S+`)
 )
+
+// homeDirectory matches the name of a user in a path.
+var homeDirectory = lazyregexp.New(`/home/(?:\(redacted\)|[\w.@+-]+)`)
+
+// RedactHomes returns text without the names of the users whose home directories it mentions.
+func RedactHomes(text string) string { return homeDirectory.ReplaceAllString(text, "/home/"+Redacted) }
 
 // redactURLs removes the parts of URLs that may hold credentials.
 func redactURLs(text string) string {
@@ -58,7 +66,7 @@ func RedactText(text string, env []string) string {
 		name := string(rest[m[2]:m[3]])
 		out.Write(rest[:m[1]])
 		rest = rest[m[1]:] // another assignment may follow within a harmless value
-		if !IsSecret(name) {
+		if !IsSecret(name) || verbsKey.MatchString(name) {
 			continue
 		}
 		if value := assignedValue.FindSubmatchIndex(rest); value != nil {

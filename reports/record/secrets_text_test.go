@@ -16,6 +16,7 @@ func TestRedactText(t *testing.T) {
 		"A_KEY=\"two\nlines\" B=1":                          "A_KEY=(redacted) B=1",
 		"A_KEY = two words\nB=1":                            "A_KEY = (redacted)\nB=1",
 		"A_KEY='never closed\nB=1":                          "A_KEY=(redacted)\nB=1",
+		"run --api_token=a b\nNCCL_my_Password=c":           "run --api_token=(redacted)\nNCCL_my_Password=(redacted)",
 		"A_KEY='a'b c":                                      "A_KEY=(redacted)",
 		"A_KEY=(redacted) B=1":                              "A_KEY=(redacted) B=1",
 		"FI_PROXY=http://me:p@s/s#1@host:80/x B=1":          "FI_PROXY=http://(redacted)@host:80/x B=1",
