@@ -187,7 +187,7 @@ ci-e2e: ## the long end-to-end tests, without the slow links of make faults and 
 
 # In TestRateFaults, too, a healthy node meets the built-in limits.
 # test-nodes-rest skips these, so none of them may depend on -all-platforms.
-CI_NODES := $(call exactly, TestHealthy TestFaults TestRateFaults TestUntidySite TestDataBetweenGPUNodes TestRealMachines)
+CI_NODES := $(call exactly, TestHealthy TestFaults TestRateFaults TestUntidySite TestDataBetweenGPUNodes TestRealMachines TestSelftestRecordsNoSecret)
 ci-nodes: ## whole machines: healthy, with each fault once, and at an untidy site (root)
 	$(MAKE) test-nodes NODES="-run '$(CI_NODES)'"
 
@@ -259,7 +259,7 @@ test-nodes: ## whole machines, healthy and with faults (root)
 
 # make test-nodes plants only some of these faults.
 .PHONY: test-selftest
-test-selftest: ## busbw selftest on every platform, and with a failure, a hang and a crash in each layer (root)
+test-selftest: ## busbw selftest on every platform, and with a failure, a hang and a crash in each layer; its recordings (root)
 	BUSBW_NODES=1 BUSBW_SELFTEST=1 go test -count=1 -timeout 30m -run Selftest ./worker/nodetest
 
 # make test-nodes accepts only a few platforms.

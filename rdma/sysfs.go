@@ -328,9 +328,15 @@ func MarkHidden(root fs.FS, hcas []HCA) error {
 	return nil
 }
 
+// DeviceFS is a root file system that answers CanUse itself, as a recording does.
+type DeviceFS interface{ CanUse(name string) bool }
+
 // CanUse reports whether a device file exists and, on this machine, whether its mode and the device cgroup allow its
 // use. It does not open the file, which would start a GPU.
 func CanUse(root fs.FS, name string) bool {
+	if devices, ok := root.(DeviceFS); ok {
+		return devices.CanUse(name)
+	}
 	if root == os.DirFS("/") {
 		return unix.Access("/"+name, unix.R_OK|unix.W_OK) == nil
 	}

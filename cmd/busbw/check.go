@@ -88,7 +88,7 @@ a line "==> NAME <==" begins the output of a node.`,
 	f.cluster.add(cmd)
 	fl.IntVar(&f.nodes, "nodes", 0, "with --join: number of workers to wait for; missing ones are reported")
 	fl.DurationVar(&f.wait, "wait", defaultWait, "how long to wait for the workers of --nodes or --nodelist")
-	fl.StringVar(&f.root, "root", "/", "directory with a copy of a machine's /sys, /proc and /etc")
+	fl.StringVar(&f.root, "root", "/", "directory with a copy of a machine's /sys, /proc and /etc, or a node of a selftest's archive")
 	fl.StringSliceVar(&f.from, "from", nil, "files or directories with saved output of other programs; - for standard input")
 	formatFlag(fl, &f.format, f.formats().Names())
 	fl.DurationVar(&f.watch, "watch", time.Second,
@@ -166,14 +166,14 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	return nil
 }
 
-// checkLocal checks this node, or a copy of another node's files.
+// checkLocal checks this node, or a copy or recording of another.
 func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.Finding, error) {
-	o := check.Options{Gbps: f.rate}
 	if f.root != "/" {
-		n, err := node.Read("", f.root)
+		n, o, err := check.ReadRoot("", f.root)
 		if err != nil {
 			return nil, err
 		}
+		o.Gbps = f.rate
 		return f.checkNode(ctx, n, o), nil
 	}
 	exe, err := os.Executable()
@@ -181,7 +181,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 		return nil, err
 	}
 	runner := []string{exe, agent.RunnerVerb}
-	o.Watch, o.Ethtool = f.watch, rdma.InterfaceCounters
+	o := check.Options{Gbps: f.rate, Watch: f.watch, Ethtool: rdma.InterfaceCounters}
 	o.ReadPrivileged(ctx, check.AsCommand)
 	o.Settings = agent.Settings()
 	hold := node.StartHold(ctx, runner)

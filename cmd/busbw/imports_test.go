@@ -37,16 +37,17 @@ func allowedImports() map[string]string {
 		"coordinator/cables":      "rdma reports",
 		"coordinator/document":    "",
 
-		"worker/agent":   "coordinator/launch worker/check reports/render",
-		"worker/runner":  "coordinator/launch worker/node worker/nccl reports/nccllog",
-		"worker/check":   "worker/node worker/capture",
-		"worker/node":    "worker/gpu worker/nvml worker/topo",
-		"worker/capture": "worker/topo reports/imports",
-		"worker/topo":    "worker/judge reports",
-		"worker/judge":   "rdma reports/nccllog",
-		"worker/nvml":    "reports/record",
-		"worker/gpu":     "collectives",
-		"worker/nccl":    "collectives",
+		"worker/agent":     "coordinator/launch worker/check reports/render",
+		"worker/runner":    "coordinator/launch worker/node worker/nccl reports/nccllog",
+		"worker/check":     "worker/recording worker/capture",
+		"worker/recording": "worker/node",
+		"worker/node":      "worker/gpu worker/nvml worker/topo",
+		"worker/capture":   "worker/topo reports/imports",
+		"worker/topo":      "worker/judge reports",
+		"worker/judge":     "rdma reports/nccllog",
+		"worker/nvml":      "reports/record",
+		"worker/gpu":       "collectives",
+		"worker/nccl":      "collectives",
 
 		"reports/inputs":  "reports/imports",
 		"reports/imports": "reports/nccllog reports",
@@ -63,8 +64,8 @@ func allowedImports() map[string]string {
 func isLeaf(pkg string) bool {
 	return slices.Contains([]string{
 		"collectives/ncclenv", "rdma/completion", "rdma/ibdiag", "rdma/naming", "reports/atomicfile", "reports/findingid",
-		"reports/guard", "reports/hardware", "reports/lazyregexp", "reports/lineprefix", "reports/nodename", "reports/sliceutil",
-		"reports/stats", "reports/straggler", "reports/textfmt", "reports/textio", "worker/nccl/tuner",
+		"reports/filetree", "reports/guard", "reports/hardware", "reports/lazyregexp", "reports/lineprefix", "reports/nodename",
+		"reports/sliceutil", "reports/stats", "reports/straggler", "reports/textfmt", "reports/textio", "worker/nccl/tuner",
 	}, pkg)
 }
 

@@ -42,7 +42,8 @@ it. Later layers run with that setting, except NCCL: it is the control that
 tells busbw's faults from the machine's. What a machine lacks is n/a.
 
 busbw-selftest-TIME-ID.tar.zst in the current directory has the versions,
-topology, checks and logs, and no secret. Attach it to a bug report.
+topology, checks and logs, and no secret. Attach it to a bug report. It also has
+recordings of up to eight nodes, which check --root and topo --root replay.
 
 Exit status: 0 no layer failed, 1 error, 2 usage error, 3 a layer failed.`,
 		Example: `  busbw selftest

@@ -21,7 +21,7 @@ import (
 	"busbw/reports/textfmt"
 	"busbw/worker/agent"
 	"busbw/worker/capture"
-	"busbw/worker/node"
+	"busbw/worker/check"
 	"busbw/worker/topo"
 )
 
@@ -71,7 +71,8 @@ from most nodes, is flagged as an anomaly. The exit status is 3 if there is one.
 	}
 	f.cluster.add(cmd)
 	fl := cmd.Flags()
-	fl.StringSliceVar(&f.roots, "root", nil, "directory with a copy of a machine's /sys and /proc; several are compared")
+	fl.StringSliceVar(&f.roots, "root", nil,
+		"directory with a copy of a machine's /sys and /proc, or a node of a selftest's archive; several are compared")
 	fl.StringSliceVar(&f.files, "from", nil,
 		"file or directory with the output of nvidia-smi topo -m, or NCCL's topology XML (- for standard input); several are compared")
 	formatFlag(fl, &f.format, tableOrJSON())
@@ -155,18 +156,17 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 		}
 		for _, root := range roots {
 			name := filepath.Base(filepath.Clean(root))
-			var settings map[string]string // a copy has only its files
-			if name == "/" {
-				settings = agent.Settings()
-				if name, err = os.Hostname(); err != nil {
-					return r, err
-				}
-			}
-			n, err := node.Read(name, root)
+			n, inputs, err := check.ReadRoot(name, root)
 			if err != nil {
 				return r, err
 			}
-			r.Nodes = append(r.Nodes, n.TopologyWith(settings))
+			if name == "/" {
+				inputs.Settings = agent.Settings()
+				if n.Name, err = os.Hostname(); err != nil {
+					return r, err
+				}
+			}
+			r.Nodes = append(r.Nodes, n.TopologyWith(inputs.Settings))
 		}
 	}
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 //	GET    /v1/state              → NodeState
 //	GET    /v1/topo               → record.Topology
 //	GET    /v1/check              → NodeCheck; ?watch=1s&gbps=400; with &again, since the caller's last check; 409 during another
+//	GET    /v1/recording          → RecordingHead and files: what the caller's last check with &record has read; only once
 //	GET    /v1/hold               → no body: keep the GPU driver open until the connection ends
 //	GET    /v1/reserve            → 101, see ReservationProtocol; ?coordinator=ID&command=run; 409 if the node is busy
 //	GET    /v1/lease              → 101, see LeaseProtocol; only on a worker that ssh has started
@@ -37,6 +38,8 @@ const (
 	PathPart    = "/v1/part"
 	PathTime    = "/v1/time"
 	KindPing    = "ping"
+
+	PathRecording = "/v1/recording"
 )
 
 // Limits and intervals that both sides of the API share.

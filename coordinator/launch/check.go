@@ -60,12 +60,20 @@ const (
 func (c *Client) CheckNodes(ctx context.Context, members []cluster.Member, watch time.Duration, gbps float64,
 	done func(node string, err error),
 ) (record.Checks, error) {
+	return c.checkNodes(ctx, members, url.Values{}, watch, gbps, done)
+}
+
+// checkNodes is CheckNodes with further parameters for the workers.
+func (c *Client) checkNodes(ctx context.Context, members []cluster.Member, query url.Values, watch time.Duration, gbps float64,
+	done func(node string, err error),
+) (record.Checks, error) {
 	nodes, err := Nodes(members, 1)
 	if err != nil {
 		return record.Checks{}, err
 	}
-	path := withPortSettings(PathCheck, c.Iface.addTo(url.Values{"watch": {min(watch, MaxWatch).String()},
-		"gbps": {strconv.FormatFloat(gbps, 'g', -1, 64)}}))
+	query.Set("watch", min(watch, MaxWatch).String())
+	query.Set("gbps", strconv.FormatFloat(gbps, 'g', -1, 64))
+	path := withPortSettings(PathCheck, c.Iface.addTo(query))
 	answers := make([]NodeCheck, len(members))
 	errs := make([]error, len(members))
 	skew := make([]clockOffset, len(members))

@@ -19,6 +19,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/filetree"
 	"busbw/reports/record"
 )
 
@@ -28,6 +29,8 @@ type Cluster interface {
 	Launch(context.Context, []cluster.Member, launch.Spec) (launch.Running, error)
 	CheckNodes(ctx context.Context, members []cluster.Member, watch time.Duration, gbps float64,
 		done func(node string, err error)) (record.Checks, error)
+	CheckAndRecord(context.Context, []cluster.Member) (record.Checks, error)
+	Recording(context.Context, cluster.Member) (*filetree.Tree, error) // after CheckAndRecord
 	CheckAgain(ctx context.Context, m cluster.Member, gbps float64) ([]record.Finding, error)
 	HoldDrivers(context.Context, []cluster.Member) // until the context ends
 	Topology(context.Context, cluster.Member) (record.Topology, error)

@@ -82,6 +82,7 @@ func (t *selftester) run(ctx context.Context) error {
 		t.nodes, t.report.Nodes = append(t.nodes, &testedNode{Node: node, member: m, ranks: n.Ranks}), append(t.report.Nodes, node)
 	}
 	defer t.launcher.holdDrivers(ctx, t.launcher.members)()
+	defer t.fetchRecordings(ctx)
 	defer t.inspect(ctx)
 	for _, layer := range layers() {
 		outcomes := t.tryEverywhere(ctx, layer)
@@ -175,7 +176,7 @@ func (t *selftester) measureModel(ctx context.Context) {
 	}
 }
 
-// interruptGrace is how long an interrupted selftest still collects logs, and then checks and topologies.
+// interruptGrace is how long an interrupted selftest still collects logs, then checks and topologies, and then recordings.
 const interruptGrace = 5 * time.Second
 
 // withGrace returns a context that ends after timeout, or interruptGrace after ctx.
@@ -193,15 +194,9 @@ func withGrace(ctx context.Context, timeout time.Duration) (context.Context, con
 func (t *selftester) inspect(ctx context.Context) {
 	ctx, cancel := withGrace(ctx, 2*t.Timeout+interruptGrace)
 	defer cancel()
-	missing := func(what string, err error) {
-		if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-			err = errors.New("no answer in time")
-		}
-		t.report.Missing = append(t.report.Missing, fmt.Sprintf("the archive lacks %s: %v", what, err))
-	}
-	checks, err := t.launcher.CheckNodes(ctx, t.launcher.members, 0, 0, nil)
+	checks, err := t.launcher.CheckAndRecord(ctx, t.launcher.members)
 	if err != nil {
-		missing("some checks", err)
+		t.noteMissing("some checks", err)
 	}
 	t.report.Findings = fleet.Judge(fleet.Input{Checks: checks})
 	errs := make([]error, len(t.nodes))
@@ -214,9 +209,16 @@ func (t *selftester) inspect(ctx context.Context) {
 	})
 	for i, err := range errs {
 		if err != nil {
-			missing("the topology of "+t.nodes[i].Host, err)
+			t.noteMissing("the topology of "+t.nodes[i].Host, err)
 		}
 	}
+}
+
+func (t *selftester) noteMissing(what string, err error) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		err = errors.New("no answer in time")
+	}
+	t.report.Missing = append(t.report.Missing, fmt.Sprintf("the archive lacks %s: %v", what, err))
 }
 
 // Bounds on the versions of a node.

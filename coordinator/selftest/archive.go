@@ -7,12 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/klauspost/compress/zstd"
 
 	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
 )
@@ -43,16 +45,45 @@ func (r *Report) WriteArchive(w io.Writer) error {
 		if err := f.write(&b); err != nil { // the other files still help
 			fmt.Fprintf(&b, "\nincomplete: %v\n", err)
 		}
-		text := r.redactFile(f.path, b.Bytes())
-		header := &tar.Header{Name: r.name() + "/" + f.path, Mode: 0o644, Size: int64(len(text)), ModTime: r.Began}
-		if err := files.WriteHeader(header); err != nil {
+		if err := writeEntry(files, r.header(f.path), r.redactFile(f.path, b.Bytes())); err != nil {
 			return err
 		}
-		if _, err := io.WriteString(files, text); err != nil {
+	}
+	for i, n := range r.Nodes {
+		if n.recording == nil {
+			continue
+		}
+		if err := r.writeRecording(files, nodeDir(i, n), n.recording); err != nil {
 			return err
 		}
 	}
 	return errors.Join(files.Close(), compressed.Close())
+}
+
+// header returns the header of a regular file below the archive's directory.
+func (r *Report) header(path string) *tar.Header {
+	return &tar.Header{Name: r.name() + "/" + path, Mode: 0o644, ModTime: r.Began}
+}
+
+func writeEntry(files *tar.Writer, header *tar.Header, text string) error {
+	header.Size = int64(len(text))
+	if err := files.WriteHeader(header); err != nil {
+		return err
+	}
+	_, err := io.WriteString(files, text)
+	return err
+}
+
+// nodeDir returns the directory of the report's i-th node.
+func nodeDir(i int, n *Node) string { return fmt.Sprintf("nodes/%d-%.200s/", i, fileName(n.Host)) }
+
+// withoutSerials returns a topology without the serial numbers of the machine and its GPUs.
+func withoutSerials(t record.Topology) record.Topology {
+	t.SystemSerial, t.ChassisSerial, t.GPUs = "", "", slices.Clone(t.GPUs)
+	for i := range t.GPUs {
+		t.GPUs[i].Serial = ""
+	}
+	return t
 }
 
 func (r *Report) files() []archiveFile {
@@ -78,13 +109,13 @@ func (r *Report) files() []archiveFile {
 	}
 	dirs := map[string]string{}
 	for i, n := range r.Nodes {
-		dirs[n.Host] = fmt.Sprintf("nodes/%d-%s/", i, fileName(n.Host))
+		dirs[n.Host] = nodeDir(i, n)
 		if n.Topology != nil {
-			files = append(files, archiveFile{dirs[n.Host] + "topology.json", writeJSON(n.Topology)})
+			files = append(files, archiveFile{dirs[n.Host] + topologyFile, writeJSON(withoutSerials(*n.Topology))})
 		}
 	}
 	for _, l := range r.Logs {
-		files = append(files, archiveFile{dirs[l.Host] + fileName(l.Name) + ".log", func(w io.Writer) error {
+		files = append(files, archiveFile{dirs[l.Host] + fileName(l.Name) + logSuffix, func(w io.Writer) error {
 			_, err := io.WriteString(w, l.Text)
 			return err
 		}})

@@ -11,6 +11,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/filetree"
 	"busbw/reports/record"
 )
 
@@ -67,6 +68,8 @@ type Node struct {
 	Host     string
 	Versions map[string]string
 	Topology *record.Topology
+
+	recording *filetree.Tree
 }
 
 // Log is the output of one runner, with the notes of its launch.

@@ -9,13 +9,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"busbw/reports/filetree"
 )
 
 // maxListed is the maximum number of files that ListFiles returns.
 const maxListed = 20000
 
 // ListFiles replaces each directory among names by the regular files below it, leaving out hidden files and
-// directories. Other names, such as "-", are kept. An error begins with the name that caused it.
+// directories, and recordings of nodes. Other names, such as "-", are kept. An error begins with the name that caused it.
 func ListFiles(names []string) (files []string, err error) {
 	for _, name := range names {
 		if info, err := os.Stat(name); name == "-" || err != nil || !info.IsDir() {
@@ -26,7 +28,7 @@ func ListFiles(names []string) (files []string, err error) {
 			switch {
 			case err != nil:
 				return err
-			case p != name && strings.HasPrefix(d.Name(), "."):
+			case p != name && (strings.HasPrefix(d.Name(), ".") || isOfRecording(p, d)):
 				if d.IsDir() {
 					return filepath.SkipDir
 				}
@@ -47,6 +49,15 @@ func ListFiles(names []string) (files []string, err error) {
 		return nil, fmt.Errorf("%s: the directory is empty", names[0])
 	}
 	return files, nil
+}
+
+// isOfRecording reports whether an entry belongs to the recording of a node. The logs of a selftest lie beside those.
+func isOfRecording(path string, d fs.DirEntry) bool {
+	if !d.IsDir() {
+		return d.Name() == filetree.InputsFile
+	}
+	_, err := os.Lstat(filepath.Join(filepath.Dir(path), filetree.InputsFile))
+	return err == nil
 }
 
 // CleanFS wraps a copy of a machine's file system so that text files read as clean text. tar pads files of /sys with

@@ -162,7 +162,14 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 		o.Probe(r.Context(), a.opts.Runner, max(probeTimeout-time.Since(began), probeTimeout/2))
 		a.keepBaseline(caller, check.ReadCounters(n, o))
 	}
+	var recording *check.Recording
+	if q.Has("record") && !again && watch == 0 {
+		n, o, recording = check.Record(n, o)
+	}
 	f, facts := check.Inspect(r.Context(), n, o)
+	if recording != nil {
+		a.keepRecording(caller, recording)
+	}
 	facts["busbw"] = a.opts.Version
 	if o.DataInterface != "" {
 		if b, err := os.ReadFile("/sys/class/net/" + o.DataInterface + "/mtu"); err == nil {

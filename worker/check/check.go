@@ -52,6 +52,7 @@ type Options struct {
 	Ethtool func(netdev string) (rdma.Counters, error) // reads a driver's statistics; nil for a copy of a node's files
 
 	privileged *privileged // set by ReadPrivileged
+	now        time.Time   // of a recording; otherwise zero
 }
 
 // snapshot holds what several checks need, so that it is read only once.
@@ -120,10 +121,14 @@ func Run(ctx context.Context, n *node.Node, o Options) []record.Finding {
 // Inspect is like Run, but also returns the facts that are compared between nodes.
 func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding, facts map[string]string) {
 	s := takeSnapshot(n, o)
-	s.stop, s.topology = ctx.Done(), n.TopologyWith(o.Settings)
+	return s.run(ctx), s.facts()
+}
+
+func (s *snapshot) run(ctx context.Context) (out []record.Finding) {
+	s.stop, s.topology = ctx.Done(), s.TopologyWith(s.opts.Settings)
 	s.paths = judge.DataPaths(s.pci, s.areLinked)
 	list := All()
-	if o.Since != nil {
+	if s.opts.Since != nil {
 		list = slices.DeleteFunc(list, func(c Check) bool { return !c.AfterLoad })
 	}
 	for _, c := range list {
@@ -132,7 +137,7 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 		}
 		fs := c.Run(s)
 		for i := range fs {
-			fs[i].Node = n.Name
+			fs[i].Node = s.Name
 			if v := fs[i].Verdict; v == record.Fail || v == record.Warn {
 				fs[i].Related = s.devicesBehind(fs[i].Device.PCI)
 			}
@@ -140,7 +145,7 @@ func Inspect(ctx context.Context, n *node.Node, o Options) (out []record.Finding
 		out = append(out, fs...)
 	}
 	judge.AwaitRegistration(out)
-	return out, s.facts()
+	return out
 }
 
 func takeSnapshot(n *node.Node, o Options) *snapshot {

@@ -41,7 +41,7 @@ func (s *snapshot) readCounters() *Reading {
 	}
 	links := s.tcpLinks()
 	ports = append(ports, s.readTCPLinkCounters(links)...)
-	now := time.Now()
+	now := cmp.Or(s.opts.now, time.Now())
 	return &Reading{counters: slices.Concat(ports, judge.AERCounters(s.pci), judge.GPUCounters(s.GPUs, driverOrigin, "")),
 		at: now, gpusAt: cmp.Or(s.ReadAt, now), lines: s.countLines(), ports: s.sorted, tcpLinks: links, driver: s.driverLife(),
 		iface: s.opts.DataInterface, nics: s.devicesOfKind(judge.NIC)}

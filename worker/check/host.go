@@ -226,12 +226,21 @@ func checkClockSource(s *snapshot) []record.Finding {
 }
 
 func checkHostName(s *snapshot) []record.Finding {
+	name := s.hostName()
+	return []record.Finding{judge.HostName(name, addressesOf(name, s.readFile("etc/hosts")), "", "/etc/hosts")}
+}
+
+func (s *snapshot) hostName() string {
 	name := s.readValue("proc/sys/kernel", "hostname")
 	if name == "" || name == "(none)" {
 		name = s.readValue("etc", "hostname")
 	}
-	var at []netip.Addr
-	for l := range strings.Lines(s.readFile("etc/hosts")) {
+	return name
+}
+
+// addressesOf returns the addresses of a name in the text of /etc/hosts.
+func addressesOf(name, hosts string) (at []netip.Addr) {
+	for l := range strings.Lines(hosts) {
 		l, _, _ = strings.Cut(l, "#")
 		w := strings.Fields(l)
 		if len(w) < 2 || !slices.Contains(w[1:], name) {
@@ -241,7 +250,7 @@ func checkHostName(s *snapshot) []record.Finding {
 			at = append(at, a)
 		}
 	}
-	return []record.Finding{judge.HostName(name, at, "", "/etc/hosts")}
+	return at
 }
 
 // checkRoutes judges /proc/net/route. Its columns are interface, destination, gateway, flags, …, metric and mask,
@@ -326,12 +335,15 @@ func checkNUMA(s *snapshot) []record.Finding {
 	return out
 }
 
+// irqBalancer is the only process that the checks look for.
+const irqBalancer = "irqbalance"
+
 // countLocalIRQs returns how many of a device's interrupts can be served on its NUMA node, their total, and a
 // remark on irqbalance.
 func (s *snapshot) countLocalIRQs(dir string) (near, all int, how string) {
 	how = "irqbalance is not running"
 	for _, p := range s.listDir("proc") {
-		if strings.Trim(p, "0123456789") == "" && s.readValue("proc/"+p, "comm") == "irqbalance" {
+		if strings.Trim(p, "0123456789") == "" && s.readValue("proc/"+p, "comm") == irqBalancer {
 			how = "irqbalance is running"
 			break
 		}

@@ -26,12 +26,14 @@ func (s *snapshot) ncclValue(variable ncclenv.Checked) string {
 	return s.NCCLValue(s.opts.Settings, variable)
 }
 
+const topoFileName = "NCCL_TOPO_FILE"
+
 func checkNCCLConf(s *snapshot) []record.Finding {
 	var out []record.Finding
 	known := topo.ReadTopologyFile(s.Root)
 	for _, file := range node.NCCLFiles() {
 		c := judge.NCCLFile{Origin: judge.Origin("/" + file), Name: "/" + file, Set: s.parseNCCLFile(file)}
-		if slices.ContainsFunc(c.Set, func(x judge.Setting) bool { return x.Name == "NCCL_TOPO_FILE" }) {
+		if slices.ContainsFunc(c.Set, func(x judge.Setting) bool { return x.Name == topoFileName }) {
 			for _, d := range s.devicesOfKind(judge.GPU) {
 				if known[d.Addr] == nil {
 					c.Unlisted = append(c.Unlisted, d.Addr)
@@ -51,9 +53,14 @@ func checkNCCLConf(s *snapshot) []record.Finding {
 // parseNCCLFile returns the settings in one of NCCL's configuration files.
 func (s *snapshot) parseNCCLFile(file string) (set []judge.Setting) {
 	for l := range strings.Lines(s.readFile(file)) {
-		if k, v, ok := strings.Cut(strings.TrimSpace(l), "="); ok && strings.HasPrefix(k, "NCCL_") && len(set) < 32 && len(l) < 200 {
+		if k, v, _ := strings.Cut(l, "="); isNCCLSetting(l) && len(set) < 32 {
 			set = append(set, judge.Setting{Name: strings.TrimSpace(k), Value: strings.TrimSpace(v)})
 		}
 	}
 	return set
+}
+
+// isNCCLSetting reports whether a line of a configuration file sets a variable, and is short enough to be shown.
+func isNCCLSetting(line string) bool {
+	return strings.HasPrefix(strings.TrimSpace(line), "NCCL_") && strings.Contains(line, "=") && len(line) < 200
 }

@@ -138,14 +138,20 @@ const (
 	capACS     = 0x0d
 )
 
-// parseConfigSpace sets d's Device Control and ACS fields from its configuration space. Unprivileged users can read
-// only the first 64 bytes, which contain neither.
+// The bytes that anybody may read of a configuration space, and those that are read of each capability.
+const (
+	publicConfigBytes = 64
+	expressBytes      = 12
+	acsBytes          = 8
+)
+
+// parseConfigSpace sets d's Device Control and ACS fields from its configuration space. Its public bytes contain neither.
 func parseConfigSpace(d *judge.PCI, c []byte) {
-	if len(c) <= 64 {
+	if len(c) <= publicConfigBytes {
 		d.ACSDenied = true
 		return
 	}
-	for at, n := int(c[0x34])&^3, 0; at >= 0x40 && at+12 <= len(c) && at < 256 && n < 48; at, n = int(c[at+1])&^3, n+1 {
+	for _, at := range capabilities(c) {
 		if c[at] != capExpress {
 			continue
 		}
@@ -155,20 +161,34 @@ func parseConfigSpace(d *judge.PCI, c []byte) {
 		relaxed := ctl&(1<<4) != 0
 		d.Relaxed = &relaxed
 	}
-	if len(c) <= 256 {
-		return // the extended space is unreadable or absent
+	for _, at := range extendedCapabilities(c) {
+		if binary.LittleEndian.Uint16(c[at:]) == capACS {
+			d.ACS = new(binary.LittleEndian.Uint16(c[at+6:]))
+		}
 	}
-	for at, n := 0x100, 0; at >= 0x100 && at+8 <= len(c) && n < 1024; n++ {
+}
+
+// capabilities returns the offsets of the capabilities in a configuration space.
+func capabilities(c []byte) (offsets []int) {
+	if len(c) <= publicConfigBytes {
+		return nil
+	}
+	for at := int(c[0x34]) &^ 3; at >= 0x40 && at+expressBytes <= len(c) && len(offsets) < 48; at = int(c[at+1]) &^ 3 {
+		offsets = append(offsets, at)
+	}
+	return offsets
+}
+
+// extendedCapabilities returns the offsets of those in the extended space, which may be unreadable or absent.
+func extendedCapabilities(c []byte) (offsets []int) {
+	for at := 0x100; at >= 0x100 && at+acsBytes <= len(c) && len(offsets) < 1024; {
 		head := binary.LittleEndian.Uint32(c[at:])
 		if head == 0 || head == 0xffffffff {
-			return
+			break
 		}
-		if head&0xffff == capACS {
-			v := binary.LittleEndian.Uint16(c[at+6:])
-			d.ACS = &v
-		}
-		at = int(head>>20) &^ 3
+		offsets, at = append(offsets, at), int(head>>20)&^3
 	}
+	return offsets
 }
 
 func checkLinks(s *snapshot) []record.Finding {

@@ -14,7 +14,7 @@ import (
 // Access is how a live node gets what only root may read: the kernel log and the PCI capabilities.
 type Access int
 
-// The kinds of access. Without sudo, they differ only in their advice.
+// The kinds of access. Without sudo, they differ only in their advice. Recordings store their numbers.
 const (
 	AsWorker    Access = iota // with the process's own rights
 	AsCommand                 // the same, in a local check
@@ -23,9 +23,9 @@ const (
 )
 
 // remedy says how to read what this access could not.
-func (a Access) remedy() string {
-	switch {
-	case a == WithSudo, os.Geteuid() == 0:
+func (p *privileged) remedy() string {
+	switch a := p.access; {
+	case a == WithSudo, p.isRoot:
 		return "root gets no data either (in a container, or after dmesg -C), so check on the host"
 	case a == WithoutSudo:
 		return "add --sudo"
@@ -38,6 +38,7 @@ func (a Access) remedy() string {
 // privileged holds the reads of one check of a live node.
 type privileged struct {
 	access     Access
+	isRoot     bool
 	readConfig func(address string) ([]byte, error) // nil without sudo
 	configs    map[string][]byte                    // by address, because sudo logs each call
 	configErr  error                                // the first, after which sudo is not asked again
@@ -46,14 +47,21 @@ type privileged struct {
 
 // ReadPrivileged sets KernelLog from this machine, and decides how the PCI capabilities are read.
 func (o *Options) ReadPrivileged(ctx context.Context, access Access) {
-	p := &privileged{access: access, configs: map[string][]byte{}}
+	p := &privileged{access: access, isRoot: os.Geteuid() == 0, configs: map[string][]byte{}}
 	o.privileged = p
 	if access != WithSudo {
 		o.KernelLog = node.KernelLog()
 		return
 	}
 	o.KernelLog, p.logErr = sudo.KernelLog(ctx)
-	p.readConfig = func(address string) ([]byte, error) { return sudo.ConfigSpace(ctx, address) }
+	p.useSudo(ctx)
+}
+
+// useSudo has configuration spaces read through sudo until ctx ends, if the access allows that.
+func (p *privileged) useSudo(ctx context.Context) {
+	if p.access == WithSudo {
+		p.readConfig = func(address string) ([]byte, error) { return sudo.ConfigSpace(ctx, address) }
+	}
 }
 
 // readConfigSpace returns as much of a function's configuration space as may be read. No check after a load needs sudo for it.
@@ -73,7 +81,7 @@ func (p *privileged) markUnread(f *record.Finding) {
 	if p == nil || f.Verdict != record.Unknown {
 		return
 	}
-	f.State, f.Remedy = record.NeedsRoot, p.access.remedy()
+	f.State, f.Remedy = record.NeedsRoot, p.remedy()
 	if err := cmp.Or(p.logErr, p.configErr); err != nil {
 		f.Remedy = "correct the failure of " + err.Error()
 	}

@@ -16,6 +16,8 @@ func TestChecksReadOnlyTheListedVariables(t *testing.T) {
 	allowed := map[string]int{
 		"../check/check.go":      1, // passes them to the topology
 		"../check/ncclconf.go":   1, // and to NCCLValue
+		"../check/record.go":     3, // keeps only the listed ones
+		"../check/replay.go":     1, // and stores them
 		"../node/settings.go":    1, // NCCLValue
 		"../node/environment.go": 1, // what a subprocess inherits, which is no variable of NCCL
 	}

@@ -47,11 +47,11 @@ func Read(name, dir string) (*Node, error) {
 		n.GPUs, n.NoGPUs = LocalGPUs(n.Root)
 		return n, nil
 	}
-	root, err := os.OpenRoot(dir)
+	files, err := OpenCopy(dir)
 	if err != nil {
-		return nil, fmt.Errorf("open the machine's root directory: %w", err)
+		return nil, err
 	}
-	n := &Node{Name: name, Root: textio.CleanFS(regularFS{root.FS()})}
+	n := &Node{Name: name, Root: textio.CleanFS(files)}
 	if _, err := fs.Stat(n.Root, "sys"); err != nil {
 		if _, err := fs.Stat(n.Root, "proc"); err != nil {
 			return nil, fmt.Errorf("%s is not a machine's root directory: it has neither sys nor proc", dir)
@@ -63,6 +63,15 @@ func Read(name, dir string) (*Node, error) {
 		n.NoGPUs = "NVLink, memory, clocks and errors of the GPUs: only the driver reports them, and this is a copy of a machine's files"
 	}
 	return n, nil
+}
+
+// OpenCopy returns the directories and regular files below dir. No path or link leads out of it.
+func OpenCopy(dir string) (fs.FS, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, fmt.Errorf("open the machine's root directory: %w", err)
+	}
+	return regularFS{root.FS()}, nil
 }
 
 // regularFS opens only directories and regular files. Opening a named pipe in a copy would block forever.

@@ -12,6 +12,9 @@ import (
 // virtualTopology is NCCL's default topology file (src/graph/topo.cc).
 const virtualTopology = "var/run/nvidia-topologyd/virtualTopology.xml"
 
+// DeclaredHostBridge, with the number of a NUMA node, names a host bridge of NCCL's topology file.
+const DeclaredHostBridge = "pci:numa"
+
 // TopologyFile returns the path of NCCL's topology file: NCCL_TOPO_FILE from /etc/nccl.conf, or else the default
 // file if it exists, or else "".
 func TopologyFile(root fs.FS) string {
@@ -51,7 +54,7 @@ func ReadTopologyFile(root fs.FS) map[string][]string {
 		}
 	}
 	for _, cpu := range system.childrenNamed("cpu") {
-		walk(cpu, []string{"pci:numa" + cpu.attr("numaid")}) // one host bridge per CPU
+		walk(cpu, []string{DeclaredHostBridge + cpu.attr("numaid")}) // one host bridge per CPU
 	}
 	return out
 }

@@ -56,4 +56,7 @@ func TestSSHChecksThroughSudo(t *testing.T) {
 	if log := l.asRoot("cat n0/run/sudo.log"); strings.Count(log, "tester : PWD=/ ; USER=root ; COMMAND=/bin/") != calls {
 		t.Errorf("want %d calls outside the home directory:\n%s", calls, log)
 	}
+	cmd, _ = l.start("busbw selftest -e 8 --sudo --ssh n0")
+	_ = cmd.Wait() // its layers do not matter
+	l.run(exitFound, "sh -c 'tar xf busbw-selftest-*.zst && busbw check --root busbw-selftest-*/nodes/0-*'", "ReqRedir+", "Xid 119")
 }

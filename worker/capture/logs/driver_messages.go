@@ -32,6 +32,11 @@ func isDriverMessage(line string) bool {
 	return section.ContainsAny(line, []string{"mlx", "NVRM", "nvidia", "infiniband"}) && driverMessage.MatchString(line)
 }
 
+// looksLikeError reports whether a line is a driver's message that may describe an error.
+func looksLikeError(line string) bool {
+	return isDriverMessage(line) && errorWords.MatchString(line) && !harmlessMessage.MatchString(line) && !restOfMismatch.MatchString(line)
+}
+
 // maxUnknownMessages bounds the findings of UnknownMessages, because healthy nodes log such lines too.
 const maxUnknownMessages = 5
 
@@ -40,7 +45,7 @@ const maxUnknownMessages = 5
 func UnknownMessages(lines []string, node string) (out []record.Finding) {
 	seen := map[string]bool{}
 	for line := range section.SplitLines(joinWrapped(lines)) {
-		if !isDriverMessage(line) || !errorWords.MatchString(line) || harmlessMessage.MatchString(line) || restOfMismatch.MatchString(line) {
+		if !looksLikeError(line) {
 			continue
 		}
 		message := numbers.ReplaceAllString(driverName.FindString(line), "")

@@ -1,0 +1,40 @@
+package logs
+
+import (
+	"slices"
+	"strings"
+
+	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
+	"busbw/worker/capture/section"
+)
+
+// processName matches the name of the process in an Xid. Linux cuts it to 15 bytes.
+var processName = lazyregexp.New(`(pid=\d+, name=)[^,]{1,15}`)
+
+// UsedLines returns the lines of a kernel log that can matter to ParseKernel and UnknownMessages. Xids lose the name of their process.
+func UsedLines(log string) (used []string) {
+	lines := slices.Collect(section.SplitLines(log))
+	joined := strings.Split(joinWrapped(lines), "\n")
+	wrappedUntil := -1
+	for i, line := range lines {
+		if joined[i] != line {
+			wrappedUntil = i + 2 // the message has three lines
+		}
+		isWrapped := i <= wrappedUntil && strings.Contains(line, "NVRM:")
+		if isWrapped || isKnownLine(line) || looksLikeError(line) {
+			used = append(used, processName.ReplaceAllString(line, "${1}"+record.Redacted))
+		}
+	}
+	return used
+}
+
+// isKnownLine reports whether a line is an event for ParseKernel, or changes the meaning of later ones.
+func isKnownLine(line string) bool {
+	if strings.Contains(line, driverLoaded) {
+		return true
+	}
+	matches := func(e kernelEvent) bool { return e.line.MatchString(line) }
+	return hasKernelWord(line) && (xidLine.MatchString(line) || fallenOffBus.MatchString(line) || driverProgress.MatchString(line) ||
+		slices.ContainsFunc(kernelEvents, matches))
+}

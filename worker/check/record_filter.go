@@ -1,0 +1,226 @@
+package check
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/xml"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/netip"
+	"path"
+	"slices"
+	"strings"
+
+	"busbw/collectives/host"
+	"busbw/collectives/ncclenv"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/worker/capture/logs"
+	"busbw/worker/node"
+	"busbw/worker/recording"
+	"busbw/worker/topo"
+)
+
+// This file decides what a recording keeps of each file. People post recordings in public.
+
+// A fileRule says what the checks use of some files.
+type fileRule struct {
+	patterns []string // for path.Match
+	keep     func(text string) string
+}
+
+// fileRules lists the files outside sys that may be recorded. A selftest names any other that a check reads.
+func (s *snapshot) fileRules() []fileRule {
+	files := func(patterns ...string) []string { return patterns }
+	whole := func(text string) string { return text }
+	hostName := s.hostName()
+	return []fileRule{
+		{files("proc/uptime", "proc/meminfo", "proc/net/route", "proc/sys/kernel/osrelease", "proc/sys/kernel/hostname", "etc/hostname",
+			"proc/irq/*/smp_affinity_list", "proc/driver/nvidia/gpus/*/information"), whole},
+		{files("proc/cpuinfo"), keepLines("model name", "flags")},
+		{files("proc/self/status"), keepLines("CapEff:", "Cpus_allowed_list:")},
+		{files("proc/self/limits"), keepLines("Max locked memory")},
+		{files("proc/self/cgroup"), func(string) string { return "0::/\n" }}, // see putSubstitutes
+		{files("proc/self/mounts"), keepShmMounts},
+		{files("proc/cmdline"), keepIOMMUOptions},
+		{files("etc/os-release", "run/host/os-release"), keepLines("PRETTY_NAME=")},
+		{files("etc/hosts"), func(text string) string { return keepHostLines(text, hostName) }},
+		{files("etc/machine-id"), hashMachineID},
+		{node.NCCLFiles(), keepNCCLSettings},
+		{kernelLogFiles, keepKernelLog},
+	}
+}
+
+func (s *snapshot) newFilter() recording.Filter {
+	rules := s.fileRules()
+	return func(name string, data []byte) (kept []byte, isRecorded bool) {
+		if strings.HasPrefix(name, "sys/") {
+			return filterAttribute(name, data)
+		}
+		matches := func(pattern string) bool {
+			ok, _ := path.Match(pattern, name) // the patterns are valid
+			return ok
+		}
+		if matches("proc/*/comm") {
+			return keepIf(data, strings.TrimSpace(string(data)) == irqBalancer)
+		}
+		for _, rule := range rules {
+			if slices.ContainsFunc(rule.patterns, matches) {
+				return []byte(rule.keep(string(data))), true
+			}
+		}
+		return data, false
+	}
+}
+
+func keepIf(data []byte, isUsed bool) (kept []byte, isRecorded bool) {
+	if !isUsed {
+		return nil, false
+	}
+	return data, true
+}
+
+// filterAttribute is the filter of sysfs, which is kept whole except for serial numbers and the empty rows of GID tables.
+func filterAttribute(name string, data []byte) (kept []byte, isRecorded bool) {
+	switch dir, file := path.Split(name); {
+	case file == "vpd":
+		const managesSwitches = "SW_MNG"
+		return keepIf([]byte(managesSwitches+"\n"), bytes.Contains(data, []byte(managesSwitches)))
+	case file == "config":
+		return keepConfigSpace(data), true
+	case strings.Contains(file, "serial"), file == "product_uuid":
+		return nil, false
+	case strings.HasSuffix(dir, "/gids/") && file != "0": // a port has hundreds
+		return keepIf(data, len(bytes.Trim(data, "0:\n")) > 0)
+	}
+	return data, true
+}
+
+// keepConfigSpace returns a configuration space with only its public header, the lists of capabilities, and the registers
+// that parseConfigSpace reads. The others include the serial number.
+func keepConfigSpace(c []byte) []byte {
+	kept := make([]byte, len(c))
+	keep := func(at, n int) { copy(kept[at:], c[at:at+n]) }
+	keep(0, min(len(c), publicConfigBytes))
+	for _, at := range capabilities(c) {
+		if keep(at, 2); c[at] == capExpress {
+			keep(at, expressBytes)
+		}
+	}
+	for _, at := range extendedCapabilities(c) {
+		if keep(at, 4); binary.LittleEndian.Uint16(c[at:]) == capACS {
+			keep(at, acsBytes)
+		}
+	}
+	return kept
+}
+
+// keepLines returns a function that keeps the first line with each of some prefixes.
+func keepLines(prefixes ...string) func(string) string {
+	return func(text string) (kept string) {
+		lines := strings.Split(text, "\n")
+		for _, prefix := range prefixes {
+			if i := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(strings.TrimSpace(l), prefix) }); i >= 0 {
+				kept += lines[i] + "\n"
+			}
+		}
+		return kept
+	}
+}
+
+// excerpt returns lines under a heading, which tells a file without any of them from one that is empty or unreadable.
+func excerpt(original string, lines []string) string {
+	if original == "" {
+		return ""
+	}
+	return strings.Join(slices.Concat([]string{"# only what busbw checks"}, lines), "\n") + "\n"
+}
+
+func keepShmMounts(text string) string {
+	var kept []string
+	for l := range strings.Lines(text) {
+		if w := strings.Fields(l); len(w) >= 4 && w[1] == "/dev/shm" {
+			isUsed := func(option string) bool {
+				return option == "rw" || option == "ro" || strings.HasPrefix(option, "size=")
+			}
+			options := strings.Join(sliceutil.Filter(strings.Split(w[3], ","), isUsed), ",")
+			kept = append(kept, fmt.Sprintf("none /dev/shm %s %s 0 0", w[2], options))
+		}
+	}
+	return excerpt(text, kept)
+}
+
+func keepIOMMUOptions(cmdline string) (kept string) {
+	for option := range strings.FieldsSeq(cmdline) {
+		if name, _, _ := strings.Cut(option, "="); strings.Contains(name, "iommu") {
+			kept += redact(option) + " "
+		}
+	}
+	return strings.TrimSpace(kept) + "\n"
+}
+
+func keepHostLines(text, hostName string) string {
+	return excerpt(text, sliceutil.Map(addressesOf(hostName, text), func(a netip.Addr) string { return a.String() + " " + hostName }))
+}
+
+// hashMachineID keeps only whether two nodes have the same id, which is confidential (machine-id(5)).
+func hashMachineID(id string) string {
+	if id = strings.TrimSpace(id); id == "" {
+		return ""
+	}
+	return fmt.Sprintf("%.16x\n", sha256.Sum256([]byte("busbw recording "+id)))
+}
+
+func keepNCCLSettings(text string) string {
+	var kept []string
+	for l := range strings.Lines(text) {
+		name, _, _ := strings.Cut(l, "=")
+		name = strings.TrimSpace(name)
+		if isNCCLSetting(l) || name == topoFileName || slices.Contains(ncclenv.CheckedNames(), name) {
+			kept = append(kept, redact(strings.TrimSpace(l)))
+		}
+	}
+	return excerpt(text, kept)
+}
+
+func keepKernelLog(log string) string {
+	return excerpt(log, sliceutil.Map(logs.UsedLines(sinceLastBoot(log)), redact))
+}
+
+func redact(line string) string { return record.RedactHomes(record.RedactText(line, nil)) }
+
+// putSubstitutes records the files whose paths are private, under other paths.
+func (s *snapshot) putSubstitutes(files *recording.Recorder) {
+	const period = 1_000_000 // µs; the path of a cgroup names the user, job or pod, so its quota moves to the top
+	limit := "max"
+	if quota := host.CPUQuota(s.Root); quota > 0 {
+		limit = fmt.Sprintf("%.0f", quota*period)
+	}
+	files.Put("sys/fs/cgroup/cpu.max", fmt.Appendf(nil, "%s %d\n", limit, period))
+	info, err := fs.Stat(s.Root, topo.TopologyFile(s.Root))
+	if chains := topo.ReadTopologyFile(s.Root); err == nil && !info.IsDir() && chains != nil {
+		files.Put(topo.TopologyFile(files), topologyXML(chains))
+	}
+}
+
+// topologyXML returns a file for which topo.ReadTopologyFile returns chains. NCCL_TOPO_FILE may name any file, so none is copied.
+func topologyXML(chains map[string][]string) []byte {
+	b := bytes.NewBufferString("<system>\n")
+	open := func(start, value string) {
+		b.WriteString(start + `="`)
+		_ = xml.EscapeText(b, []byte(value)) // a buffer does not fail
+		b.WriteString(`">`)
+	}
+	for _, address := range slices.Sorted(maps.Keys(chains)) {
+		chain := chains[address]
+		open("<cpu numaid", strings.TrimPrefix(chain[0], topo.DeclaredHostBridge))
+		for _, id := range chain[1:] {
+			open("<pci busid", id)
+		}
+		b.WriteString(strings.Repeat("</pci>", len(chain)-1) + "</cpu>\n")
+	}
+	b.WriteString("</system>\n")
+	return b.Bytes()
+}

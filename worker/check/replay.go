@@ -1,0 +1,168 @@
+package check
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"busbw/rdma"
+	"busbw/reports/filetree"
+	"busbw/reports/record"
+	"busbw/reports/textio"
+	"busbw/worker/node"
+	"busbw/worker/recording"
+)
+
+// inputsFile holds recordedInputs.
+const inputsFile = filetree.InputsFile
+
+// inputsFormat is raised only if earlier releases would misread a recording.
+const inputsFormat = 1
+
+// recordedInputs are the inputs of the checks that are not files. Users keep them, so the keys must not change.
+type recordedInputs struct {
+	Format    int               `json:"format"`
+	Time      time.Time         `json:"time"` // with the node's time zone, which its log files use
+	Variables map[string]string `json:"variables"`
+	Ranks     int               `json:"ranks,omitempty"`
+
+	DataInterface    string          `json:"data_interface,omitempty"`
+	InheritedMemlock *uint64         `json:"inherited_memlock_bytes,omitempty"`
+	Rights           *recordedRights `json:"rights,omitempty"`
+	recording.Refusals
+
+	GPUs      []record.GPU             `json:"gpus"`
+	NoGPUs    string                   `json:"no_gpus,omitempty"`
+	CUDA      node.GPUList             `json:"cuda"`
+	Probes    []Probe                  `json:"probes,omitempty"`
+	NoProbes  string                   `json:"no_probes,omitempty"`
+	Ethtool   map[string]rdma.Counters `json:"ethtool,omitempty"`
+	KernelLog []string                 `json:"kernel_log,omitempty"` // absent if the kernel's buffer was not readable
+}
+
+// recordedRights says how the node read what only root may read.
+type recordedRights struct {
+	Access      Access `json:"access"`
+	IsRoot      bool   `json:"root"`
+	LogError    string `json:"log_error,omitempty"`
+	ConfigError string `json:"config_error,omitempty"`
+}
+
+func (r *Recording) inputs() recordedInputs {
+	o := r.opts
+	in := recordedInputs{Format: inputsFormat, Time: o.now, Variables: o.Settings, Ranks: o.Ranks, DataInterface: o.DataInterface,
+		InheritedMemlock: o.InheritedMemlock, GPUs: r.node.GPUs, NoGPUs: r.node.NoGPUs, CUDA: o.GPUList, Probes: o.Probes,
+		NoProbes: o.NoProbes, KernelLog: slices.Collect(strings.Lines(o.KernelLog))}
+	if p := o.privileged; p != nil {
+		in.Rights = &recordedRights{Access: p.access, IsRoot: p.isRoot, LogError: errorText(p.logErr), ConfigError: errorText(p.configErr)}
+	}
+	return in
+}
+
+func (in *recordedInputs) options() Options {
+	o := Options{Settings: in.Variables, Ranks: in.Ranks, DataInterface: in.DataInterface, InheritedMemlock: in.InheritedMemlock,
+		GPUList: in.CUDA, Probes: in.Probes, NoProbes: in.NoProbes, KernelLog: strings.Join(in.KernelLog, "")}
+	o.now = in.Time.In(time.FixedZone(in.Time.Zone())) // not this machine's zone, even if it has the same offset today
+	o.Ethtool = func(name string) (rdma.Counters, error) {
+		if in.Ethtool[name] == nil {
+			return nil, fs.ErrNotExist
+		}
+		return maps.Clone(in.Ethtool[name]), nil
+	}
+	if r := in.Rights; r != nil {
+		o.privileged = &privileged{access: r.Access, isRoot: r.IsRoot, logErr: textError(r.LogError), configErr: textError(r.ConfigError)}
+	}
+	return o
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}
+
+func textError(text string) error {
+	if text == "" {
+		return nil
+	}
+	return errors.New(text)
+}
+
+// ReadRoot is like node.Read. Of a recording, it also returns the other inputs of the checks. None of them comes from this machine.
+func ReadRoot(name, dir string) (*node.Node, Options, error) {
+	n, err := node.Read(name, dir)
+	if err != nil || filepath.Clean(dir) == "/" {
+		return n, Options{}, err
+	}
+	if _, err := fs.Lstat(n.Root, inputsFile); err != nil {
+		return n, Options{}, nil
+	}
+	files, err := node.OpenCopy(dir) // byte for byte: a configuration space can look like text in UTF-16
+	if err != nil {
+		return nil, Options{}, err
+	}
+	n, o, err := replay(name, files)
+	if err != nil {
+		return nil, Options{}, fmt.Errorf("read the recording %s: %w", filepath.Join(dir, inputsFile), err)
+	}
+	return n, o, nil
+}
+
+func replay(name string, files fs.FS) (*node.Node, Options, error) {
+	f, err := textio.CleanFS(files).Open(inputsFile) // it may have been edited
+	if err != nil {
+		return nil, Options{}, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxInputsBytes+1))
+	if err != nil {
+		return nil, Options{}, err
+	}
+	in, err := parseInputs(data)
+	if err != nil {
+		return nil, Options{}, err
+	}
+	return &node.Node{Name: name, Root: in.Replay(files), GPUs: in.GPUs, NoGPUs: in.NoGPUs}, in.options(), nil
+}
+
+// Bounds on a stranger's inputs. No real machine comes close.
+const (
+	maxInputsBytes  = filetree.MaxBytes
+	maxInputValues  = 1 << 19 // an empty GPU takes 3 bytes in the file, and 600 in memory
+	maxRecordedGPUs = 256
+	maxGPULinks     = 256
+	maxProbes       = 4096
+)
+
+func parseInputs(data []byte) (*recordedInputs, error) {
+	if len(data) > maxInputsBytes {
+		return nil, filetree.ErrTooLarge
+	}
+	if bytes.Count(data, []byte(",")) > maxInputValues {
+		return nil, fmt.Errorf("it has more than %d values", maxInputValues)
+	}
+	var in recordedInputs
+	err := json.Unmarshal(data, &in)
+	hasManyLinks := func(g record.GPU) bool { return len(g.NVLinks)+len(g.XGMI) > maxGPULinks }
+	switch {
+	case in.Format > inputsFormat:
+		return nil, fmt.Errorf("its format %d needs a later release of busbw", in.Format)
+	case err != nil:
+		return nil, err
+	case in.Format != inputsFormat:
+		return nil, errors.New("it states no format")
+	case max(len(in.GPUs), len(in.CUDA.GPUs), len(in.CUDA.Devices)) > maxRecordedGPUs, len(in.Probes) > maxProbes,
+		slices.ContainsFunc(in.GPUs, hasManyLinks):
+		return nil, fmt.Errorf("expected at most %d GPUs with %d links each, and %d probes", maxRecordedGPUs, maxGPULinks, maxProbes)
+	}
+	return &in, nil
+}
