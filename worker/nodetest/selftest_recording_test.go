@@ -120,7 +120,7 @@ func expectReplay(t *testing.T, dir string, m *Machine) (root string) {
 	return root
 }
 
-// expectOtherChoices compares a recording with its machine under a profile, and with the last RDMA device as the only data NIC.
+// expectOtherChoices compares a recording with its machine under a profile, and with an RDMA device that it left out as the only data NIC.
 func expectOtherChoices(t *testing.T, dir string, m *Machine, root string) {
 	t.Helper()
 	check := []string{"check", "--watch", "0s", "--format", "json"}
@@ -166,6 +166,22 @@ func TestSelftestRecordsEachPlatform(t *testing.T) {
 				expectOtherChoices(t, dir, m, expectReplay(t, dir, m))
 			})
 		}
+	}
+}
+
+func TestSelftestRecordsRealMachines(t *testing.T) {
+	requireAllSelftests(t)
+	files, _ := filepath.Glob("testdata/machines/*.yaml")
+	for _, file := range files {
+		d := readDescription(t, file)
+		t.Run(d.name, func(t *testing.T) {
+			t.Parallel()
+			m := d.machine(1)
+			m.WithoutNCCL = true // the checks do not load it
+			d.slowDown(m, d.dataNICs()[0])
+			dir := install(t, m)
+			expectOtherChoices(t, dir, m, expectReplay(t, dir, m))
+		})
 	}
 }
 
