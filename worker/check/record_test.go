@@ -186,7 +186,8 @@ func TestRecordingHasWhatSudoRead(t *testing.T) {
 			findingid.PCIeACS: record.Fail, findingid.KernelMemory: record.Fail},
 		"echo 'sudo: a password is required' >&2; exit 1": {findingid.PCIeACS: record.Unknown, findingid.GPUXid: record.Unknown},
 	} {
-		if err := errors.Join(os.WriteFile(dir+"/sudo", []byte("#!/bin/sh\n"+sudo), 0o700), os.WriteFile(dir+"/config", config, 0o600)); err != nil {
+		err := errors.Join(os.WriteFile(dir+"/sudo", []byte("#!/bin/sh\n"+sudo), 0o700), os.WriteFile(dir+"/config", config, 0o600))
+		if err != nil {
 			t.Fatal(err)
 		}
 		var o Options
