@@ -82,7 +82,7 @@ func (in *Input) describeCulprit(c *pairs.Culprit) (who, port, what string) {
 				port = " " + name
 			}
 		}
-		if c.IsSharedLoss() {
+		if c.SharedLoss {
 			who, port, what = c.Subject(), "", " became slower in the long rounds, and ran at "+textfmt.PreciseRate(c.GBps)+" GB/s"
 		} else if c.Decide != "" {
 			who, what = "unknown", ": either some nodes are slow, or the paths between groups of nodes are"

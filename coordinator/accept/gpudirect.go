@@ -35,7 +35,7 @@ func (d *judgedDevice) withGuestRemedy(s conclusion.PeerSettings, remedy string)
 // hostGBps returns the best bandwidth of a culprit when it was measured again in host memory, or 0 if it was not.
 // A test does not count if its repeat in GPU memory was fast too, as after a burst of other load.
 func (in *Input) hostGBps(c *pairs.Culprit) (gbps float64) {
-	if c.Unsteady != nil || c.IsSharedLoss() { // a test at another time says nothing about it
+	if c.Unsteady != nil || c.SharedLoss { // a test at another time says nothing about it
 		return 0
 	}
 	for _, s := range in.index().inHost {

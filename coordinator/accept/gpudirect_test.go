@@ -74,8 +74,9 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 	}
 	// Pairs that became slower in the long rounds were not slow yet when host memory was measured.
 	results := append(slices.Clip(rounds), stream(2, partner, record.MemoryHost, 48))
-	for decide, isGPUDirect := range map[string]bool{"": true, pairs.SharedSlowdownRemedy: false} {
-		c := pairs.Culprit{Kind: pairs.Undecided, Nodes: hosts, Verdict: record.Warn, Direction: pairs.OneWay, GBps: 42, Want: 45, Decide: decide}
+	for isShared, isGPUDirect := range map[bool]bool{false: true, true: false} {
+		c := pairs.Culprit{Kind: pairs.Undecided, Nodes: hosts, Verdict: record.Warn, Direction: pairs.OneWay, GBps: 42, Want: 45}
+		c.SharedLoss = isShared
 		found := diagnose(Input{Nodes: hosts, Table: table, Pairs: &pairs.Report{Culprits: []pairs.Culprit{c}}, Results: results})
 		if slices.ContainsFunc(found, func(d record.Diagnosis) bool { return d.Cause == gpuDirectCause }) != isGPUDirect {
 			t.Errorf("%+v: %+v", c, found)

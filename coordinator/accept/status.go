@@ -105,7 +105,7 @@ func (in *Input) takeCensus(r *Report) *census {
 	c.busy, c.badSetup, c.noStandard = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	c.starting = map[string]bool{}
 	if in.Pairs != nil {
-		c.hasSharedLoss = slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool { return c.IsSharedLoss() })
+		c.hasSharedLoss = slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool { return c.SharedLoss })
 		for _, lv := range in.Pairs.Levels {
 			c.noStandard[pairsHeading(lv.Direction)] = !lv.Relative && lv.Typical < (1-straggler.MaxNoiseShare)*lv.Absolute
 		}

@@ -13,9 +13,6 @@ import (
 const SharedSlowdownRemedy = "rule out other traffic on the network; " +
 	"watch the ports' pause and error counters and their temperatures under load"
 
-// IsSharedLoss reports whether c is some pairs that became slower, and that no one node explains.
-func (c *Culprit) IsSharedLoss() bool { return c.Decide == SharedSlowdownRemedy }
-
 // flagLasting keeps the nodes of a loss of over maxBurst from passing, and asks for more replays while a loss may last.
 func (q *inquiry) flagLasting(r *Report, spells []spell, all []transfer) {
 	long := sliceutil.Filter(spells, func(s spell) bool { return s.isLong })
@@ -53,7 +50,7 @@ func (t *Table) flagShared(r *Report, spells []spell, all []transfer) {
 	part := t.culpritOfLoss(lost)
 	isAlike := func(x transfer) bool { return x.first.Direction == part.Direction }
 	isOfAll := tally{all: sliceutil.Count(all, isAlike), slow: sliceutil.Count(lasting, isAlike)}.nearlyAllSlow()
-	hasSymptoms := !isOfAll && part.IsSharedLoss() && canMakeDips(lost)
+	hasSymptoms := !isOfAll && part.SharedLoss && canMakeDips(lost)
 	isSymptom := func(c Culprit) bool { // its advice would mislead
 		isSuspect := c.Unsteady != nil && c.Verdict != record.Fail && part.hasRailsOf(&c)
 		return isSuspect && hasSymptoms && slices.ContainsFunc(c.Nodes, part.implicates)
@@ -65,6 +62,7 @@ func (t *Table) flagShared(r *Report, spells []spell, all []transfer) {
 	t.doubtFailures(r, &part, lost)
 	if isOfAll {
 		part.Kind, part.Nodes, part.Verdict, part.Decide, part.Fix = All, nil, record.Fail, "", SharedSlowdownRemedy
+		part.SharedLoss = false
 	}
 	r.addLaterCulprit(part)
 }
@@ -82,12 +80,14 @@ func (t *Table) culpritOfLoss(lost []transfer) Culprit {
 		GBps: median(sliceutil.Map(shown, transfer.best)),
 		Want: median(sliceutil.Map(shown, func(x transfer) float64 { return x.want })),
 		Why:  []string{"it became slower, and no repeated round was fast for over a minute"}, Decide: SharedSlowdownRemedy,
+
+		SharedLoss: true,
 	}
 	if rails := sliceutil.Distinct(sliceutil.Map(lost, transfer.rail)); len(rails) < t.Rails {
 		c.Rails = rails
 	}
 	if c.Nodes = namesOf(t.Nodes, suspectedNodes(lost)); len(c.Nodes) == 1 {
-		c.Kind, c.Decide = Port, ""
+		c.Kind, c.Decide, c.SharedLoss = Port, "", false
 	}
 	return c
 }

@@ -75,7 +75,7 @@ func TestPartThatBecomesSlowerHasItsLaterRate(t *testing.T) {
 
 func TestLaterSuspectsAreAddedToEarlierOnes(t *testing.T) {
 	suspects := func(gbps float64, nodes ...string) []Culprit {
-		return []Culprit{{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, GBps: gbps, Decide: SharedSlowdownRemedy}}
+		return []Culprit{{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, GBps: gbps, SharedLoss: true}}
 	}
 	for _, gbps := range []float64{24, 12} {
 		earlier := &Report{Culprits: suspects(24, "a", "b"), Good: []string{"c", "d", "e"}}

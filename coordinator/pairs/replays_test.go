@@ -128,7 +128,7 @@ func TestDeepLossInTheLastReplayExtendsTheRounds(t *testing.T) {
 	for seed := range seedsOf(20) {
 		f := newTwoLeaves(2*seed + 1)
 		r := f.judgeWith(t, MinLongRounds, slowest(f.shareOfUplink, slowWhen(0.1, f.crosses, after(55+float64(seed%5)))))
-		if len(r.Culprits) != 1 || !r.Culprits[0].IsSharedLoss() || len(r.Good) == len(f.Nodes) {
+		if len(r.Culprits) != 1 || !r.Culprits[0].SharedLoss || len(r.Good) == len(f.Nodes) {
 			t.Errorf("seed %d: %+v", seed, r.Findings())
 		}
 	}

@@ -55,6 +55,7 @@ type Culprit struct {
 	Steady          bool           `json:"steady,omitempty"`      // it has the same bandwidth with every partner
 	Latency         Latency        `json:"latency,omitempty"`     // of small messages
 	Unsteady        *Dips          `json:"unsteady,omitempty"`    // nil unless it is slow only at times, at GBps
+	SharedLoss      bool           `json:"-"`                     // some pairs became slower, and no one node explains that
 
 	port       string   // of the one rail of a NIC or cable: "mlx5_2:1"; "" if unknown
 	undirected bool     // see Table.Undirected
@@ -160,7 +161,7 @@ func (c *Culprit) Subject() string {
 		}
 	case Undecided:
 		s = strings.Join(c.Nodes, " or ")
-		if c.IsSharedLoss() {
+		if c.SharedLoss {
 			s = "pairs of " + textfmt.Hostlist(c.Nodes)
 		} else if c.Decide != "" {
 			s = "groups of nodes, or slow nodes"

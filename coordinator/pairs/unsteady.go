@@ -35,7 +35,7 @@ func (d *Dips) String() string { return fmt.Sprintf("in %d of %d tests", d.Slow,
 // to pass it. r may be nil.
 func (r *Report) HoldsBack(node string) bool {
 	return r != nil && slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
-		return c.Verdict == record.Warn && (c.isInOneNode() || c.IsSharedLoss()) && c.implicates(node)
+		return c.Verdict == record.Warn && (c.isInOneNode() || c.SharedLoss) && c.implicates(node)
 	})
 }
 
