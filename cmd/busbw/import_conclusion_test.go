@@ -153,7 +153,7 @@ func TestAHangWithoutPeerAccessSuspectsNoACS(t *testing.T) {
 func TestWrongDataHasAStepAfterTheLaunchersError(t *testing.T) {
 	for log, want := range map[string]string{
 		allReduceLog(loggedH100, 300, ""):     "busbw selftest",
-		allReduceLog(loggedH100, 300, "", ""): "within one node",
+		allReduceLog(loggedH100, 300, "", ""): "NCCL_PROTO=^LL128",
 	} {
 		log = strings.Replace(log, " 0\n# Out of bounds values : 0 OK", " 512\n# Out of bounds values : 1 FAILED", 1)
 		log += "srun: error: n0: tasks 0-7: Exited with exit code 1\n"
