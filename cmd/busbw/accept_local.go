@@ -18,7 +18,7 @@ import (
 
 // takeThisNode makes a profile without --join test this machine as one node, if it has GPUs. Several local workers
 // would each be judged against the limits of a whole node, and reported as nodes. Without any limits, the profile is auto.
-func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err error) {
+func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) error {
 	if !f.cluster.isLocal() {
 		return nil
 	}
@@ -33,10 +33,7 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) (err 
 			f.local = fmt.Sprintf("1x%d", ranks)
 		}
 	}
-	if f.cluster.host == "" {
-		f.cluster.host, err = os.Hostname()
-	}
-	return err
+	return nil
 }
 
 // countOwnGPUs counts the usable GPUs, or else those that should be: a node whose CUDA does not start is still a GPU node.

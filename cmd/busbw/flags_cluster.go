@@ -34,7 +34,7 @@ type clusterFlags struct {
 	bind              string
 	dataPorts         string // FROM-TO
 	config            string // configuration file
-	host              string // name of the single node that --local starts; empty: local0, …
+	host              string // name of the single node that --local starts; empty: this machine's
 	nodelist, exclude hostlist
 	busy              time.Duration
 	noConfig          bool              // --config "": read no configuration file

@@ -62,11 +62,20 @@ func (f *runFlags) fitTrialToGPUs(fl *pflag.FlagSet, list node.GPUList) {
 
 // resumesTrial reports whether the run continues one of trialShape, which earlier releases used on any number of GPUs.
 func (f *runFlags) resumesTrial() bool {
+	first := f.firstResumed()
+	return first != nil && first.Nodes == 2 && first.TotalRanks() == 4
+}
+
+// firstResumed returns the first record of the run that is resumed on this machine, or nil.
+func (f *runFlags) firstResumed() *record.Result {
 	if f.Resume == "" || !f.cluster.isLocal() {
-		return false
+		return nil
 	}
 	stored, _, _ := store.ReadFile(f.Resume) // the run reports the error
-	return len(stored) > 0 && stored[0].Nodes == 2 && stored[0].TotalRanks() == 4
+	if len(stored) == 0 {
+		return nil
+	}
+	return &stored[0]
 }
 
 // countGPUs returns how many NVIDIA GPUs of this machine its workers can use.

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -76,6 +79,13 @@ func (f *placeFlags) setup(errs io.Writer) measure.Setup {
 	return measure.Setup{Gather: gather, Ranks: f.ranks, Source: "busbw " + version, Errs: errs}
 }
 
+// resumeName keeps the name under which an earlier release stored the results of this machine.
+func (f *placeFlags) resumeName(storedHosts []string) {
+	if record.IsUnnamed(storedHosts) {
+		f.cluster.host = record.UnnamedNode
+	}
+}
+
 // maxLocalNodes bounds the workers that --local starts.
 const maxLocalNodes = 256
 
@@ -104,7 +114,8 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 			workers += " each"
 		}
 		fmt.Fprintf(errs, "starting %s on this machine\n", workers)
-		l, err := launch.StartLocal(ctx, launch.LocalOptions{Nodes: nodes, Ranks: ranks, Name: f.cluster.host,
+		ownName, _ := os.Hostname() // without one, the node is local0
+		l, err := launch.StartLocal(ctx, launch.LocalOptions{Nodes: nodes, Ranks: ranks, Name: cmp.Or(f.cluster.host, ownName),
 			Version: version, Log: logger(errs, slog.LevelWarn)})
 		if err != nil {
 			return nil, nil, err

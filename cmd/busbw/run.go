@@ -147,6 +147,9 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 	if err := f.chooseForMachine(cmd.Context()); err != nil {
 		return f.show(out, errs, measure.Outcome{}, err)
 	}
+	if first := f.firstResumed(); first != nil {
+		f.resumeName(first.Hosts)
+	}
 	var got measure.Outcome
 	var end error
 	err = withTrace(f.trace, f.Request, errs, func() { got, end = measure.Run(cmd.Context(), f.setup(errs), f.RunOptions) })

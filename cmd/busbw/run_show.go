@@ -85,7 +85,7 @@ func (f *runFlags) onSameRanks(verb string) string {
 // print writes the tables, the path of the results file and the conclusion.
 func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, v *verdict.Verdict) (err error) {
 	if f.format == fmtutil.NCCLFormat {
-		err = render.WriteNCCLTests(out, got.Results, f.outputOptions())
+		err = f.writeNCCLText(out, errs, got.Results)
 	} else {
 		a := conclusion.Attachments{Findings: slices.Concat(measure.MissingGPUFindings(got.Incidents), v.Limits.Findings), Final: &v.Conclusion}
 		err = render.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), a)

@@ -85,7 +85,6 @@ func (f *selftestFlags) resolve(cmd *cobra.Command) error {
 	}
 	if f.cluster.isLocal() && f.local == "" {
 		f.local = fmt.Sprintf("1x%d", deviceCount(os.DirFS("/")))
-		f.cluster.host, _ = os.Hostname()
 	}
 	if err := f.checkPlacement(nil); err != nil {
 		return usageError{err}

@@ -136,6 +136,7 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 		f.Manifest.Flags["local"] = []string{f.local}
 	}
 	f.noteEarlyEnd(cmd.ErrOrStderr(), cmd.Flags())
+	f.resumeName(f.Manifest.Hosts)
 	got, end := measure.Sweep(cmd.Context(), f.setup(cmd.ErrOrStderr()), f.SweepOptions)
 	if got == nil {
 		return end

@@ -39,8 +39,11 @@ const (
 	libraryDimension  = "library" // the setting that names NCCL's file
 )
 
-// lacks reports whether a dimension does not apply to r, or r failed before it was known.
+// lacks reports whether a dimension does not apply to r, was not stored, or r failed before it was known.
 func lacks(r *record.Result, d string) bool {
+	if d == "hosts" {
+		return record.IsUnnamed(r.Hosts)
+	}
 	neverRan := r.Error != "" && slices.Contains(derivedDimensions, d)
 	return (d == scheduleDimension || d == layoutDimension || neverRan) && dimension(r, d) == ""
 }

@@ -152,3 +152,14 @@ func TestOtherNamesOfTheHostsAreNoDifference(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnnamedNodeMayBeAnyNode(t *testing.T) {
+	for first, differs := range map[string]bool{record.UnnamedNode: false, "gpu1": true} {
+		before, after := recordtest.Sample(record.IntraScope, "ring", 2, 1024, 1), recordtest.Sample(record.IntraScope, "ring", 2, 1024, 1)
+		before.Hosts, after.Hosts = []string{first}, []string{"gpu2"}
+		got, err := Compare([]Side{{"before", []record.Result{before}}, {"after", []record.Result{after}}}, CompareOptions{})
+		if err != nil || got.differsIn("hosts") != differs {
+			t.Errorf("%s: %v; want a difference: %t", first, err, differs)
+		}
+	}
+}

@@ -71,3 +71,9 @@ func RenamedInventory(inventory Inventory, names nodename.Renames) Inventory {
 func NodesOfTopologies(all []Topology) []nodename.Node {
 	return sliceutil.Map(all, func(t Topology) nodename.Node { return nodename.Node{Name: t.Node, HostName: t.HostName} })
 }
+
+// UnnamedNode is the name that releases before 0.12 stored for the node of a run on this machine alone.
+const UnnamedNode = "local0"
+
+// IsUnnamed reports whether hosts is a single node whose host name was not stored.
+func IsUnnamed(hosts []string) bool { return slices.Equal(hosts, []string{UnnamedNode}) }

@@ -47,6 +47,8 @@ type (
 		Error   *junitMsg `xml:"error"`
 		Skipped *junitMsg `xml:"skipped"`
 		Out     string    `xml:"system-out,omitempty"`
+
+		origin string // what tells it from cases of the same class and name: its node and device, or its run
 	}
 	junitMsg struct {
 		Type    string `xml:"type,attr,omitempty"`
@@ -63,6 +65,7 @@ func writeJUnit(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) e
 }
 
 func (s *junitSuites) write(w io.Writer) error {
+	s.separateRepeats()
 	if _, err := io.WriteString(w, xml.Header); err != nil {
 		return err
 	}
@@ -73,6 +76,31 @@ func (s *junitSuites) write(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, "\n")
 	return err
+}
+
+// separateRepeats renames the cases that share a class and a name, because readers drop the repeats. It adds their origin, and a
+// number if that is not enough.
+func (s *junitSuites) separateRepeats() {
+	type id struct{ class, name string }
+	var cases []*junitCase
+	uses := map[id]int{}
+	for _, suite := range s.Suites {
+		for i := range suite.Cases {
+			c := &suite.Cases[i]
+			c.origin = cmp.Or(c.origin, suite.Name)
+			cases = append(cases, c)
+			uses[id{c.Class, c.Name}]++
+		}
+	}
+	numbers := map[id]int{}
+	for _, c := range sliceutil.Filter(cases, func(c *junitCase) bool { return uses[id{c.Class, c.Name}] > 1 }) {
+		base := id{c.Class, c.Name + " (" + c.origin + ")"}
+		for c.Name = base.name; uses[id{c.Class, c.Name}] > 0; {
+			numbers[base]++
+			c.Name = fmt.Sprintf("%s %d", base.name, numbers[base]+1)
+		}
+		uses[id{c.Class, c.Name}]++
+	}
 }
 
 // add appends suites, and counts their cases.
@@ -119,6 +147,7 @@ func junitCaseOf(m *record.Measurement) junitCase {
 		Name:  textfmt.Words(size, place, m.RequestedAlgorithm(), m.Dtype, m.Redop, many(m.Ranks, "rank"), many(m.Nodes, "node")),
 	}
 	c.Name += variantSuffix(m)
+	c.origin = textfmt.SanitizeText(m.Run)
 	if m.Timed {
 		c.Seconds = fmtutil.CSVFloat(&m.Stats.Median)
 	}
@@ -165,6 +194,7 @@ func junitFindings(fs []record.Finding) junitSuites {
 
 func junitFinding(f record.Finding) junitCase {
 	c := junitCase{Class: textfmt.Printable(f.ID), Name: textfmt.Printable(f.Subject)}
+	c.origin = textfmt.Printable(textfmt.Words(f.Node, f.Device.String()))
 	text := fmt.Sprintf("found: %s\nexpected: %s\n", textfmt.Printable(f.Got), textfmt.Printable(f.Want))
 	for _, e := range f.Evidence {
 		text += fmt.Sprintf("evidence: %s: %s\n", textfmt.Printable(e.From), textfmt.Printable(e.Value))

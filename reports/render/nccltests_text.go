@@ -166,12 +166,11 @@ func stepText(sizes []int64) string {
 	return fmt.Sprintf("%d(factor)", b/a)
 }
 
-// writeDevices lists the ranks in the layout that parsers expect. Records have no process id or bus address. So the
-// line has no "Pid", as in nccl-tests 1, and the brackets hold the memory type. The line ends with the GPU model, if
-// known.
+// writeDevices lists the ranks in the layout that parsers expect. Records have no process id or bus address. So "Pid 0"
+// is a placeholder, and the brackets hold the memory type. The line ends with the GPU model, if known.
 func writeDevices(b *bytes.Buffer, m *record.Measurement) {
 	for _, d := range devicesOf(m) {
-		fmt.Fprintf(b, "#  Rank %2d Group %2d on %10s device %2d [%s] %s\n", d.Rank, d.Group, d.Host, d.Device, d.Memory, d.Model)
+		fmt.Fprintf(b, "#  Rank %2d Group %2d Pid 0 on %10s device %2d [%s] %s\n", d.Rank, d.Group, d.Host, d.Device, d.Memory, d.Model)
 	}
 	if m.TotalRanks() > maxDevices {
 		b.WriteString("#  ...\n")

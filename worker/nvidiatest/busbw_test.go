@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"busbw/reports/hosttest"
 )
 
 // With the driver's libraries but no device, busbw gives the reason and reports no GPU results.
@@ -23,8 +25,8 @@ func TestBusbwWithoutDevice(t *testing.T) {
 	}{
 		{[]string{"version"}, 0, "GPUs: " + module},
 		{[]string{"check", "--all"}, -1, "gpu-count"},
-		{[]string{"run", "--local", "1x2", "--sizes", "8", "--memory", "gpu"}, 1, "--memory gpu: node 0 (local0): " + module},
-		{[]string{"run", "--local", "1x2", "--sizes", "8", "--engine", "nccl"}, 1, "--engine nccl: node 0 (local0): " + module},
+		{[]string{"run", "--local", "1x2", "--sizes", "8", "--memory", "gpu"}, 1, "--memory gpu: node 0 (" + hosttest.Name(t) + "): " + module},
+		{[]string{"run", "--local", "1x2", "--sizes", "8", "--engine", "nccl"}, 1, "--engine nccl: node 0 (" + hosttest.Name(t) + "): " + module},
 		{[]string{"run", "--local", "1x2", "--sizes", "8", "--time", "1ms"}, 0, "all_reduce"}, // auto: in host memory
 	} {
 		t.Run(strings.Join(c.args, " "), func(t *testing.T) {

@@ -115,7 +115,7 @@ func TestWhyNoGPU(t *testing.T) {
 			}
 			for _, args := range [][]string{{"--memory", "gpu"}, {"--engine", "nccl"}} {
 				cmd, out, errs := clitest.Command(t, append([]string{"run", "--local", "1x2", "--scope", "intra", "--sizes", "8"}, args...)...)
-				if err := cmd.Run(); clitest.ExitCode(err) != exitFail || !strings.Contains(errs.String(), strings.Join(args, " ")+": node 0 (local0): "+c.want) {
+				if err := cmd.Run(); clitest.ExitCode(err) != exitFail || !strings.Contains(errs.String(), strings.Join(args, " ")+": node 0 ("+hosttest.Name(t)+"): "+c.want) {
 					t.Errorf("%v: exit %d\n%s\n%s", args, clitest.ExitCode(err), out, errs)
 				}
 			}

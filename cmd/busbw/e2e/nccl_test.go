@@ -252,7 +252,7 @@ func TestNCCLNeedsAGPUForEachRank(t *testing.T) {
 			err := cmd.Run()
 			if c.want == nil {
 				if clitest.ExitCode(err) != exitFail ||
-					!strings.Contains(errs.String(), "--engine nccl: node 0 (local0): 1 GPU for 2 ranks, but NCCL needs one GPU per rank") {
+					!strings.Contains(errs.String(), "--engine nccl: node 0 ("+hosttest.Name(t)+"): 1 GPU for 2 ranks, but NCCL needs one GPU per rank") {
 					t.Errorf("exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
 				}
 				return

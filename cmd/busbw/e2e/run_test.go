@@ -18,6 +18,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/bench"
+	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/skiptest"
@@ -564,4 +565,32 @@ func checkSplitMask(t *testing.T, engine string) {
 	if !regexp.MustCompile(`slowest at 64 B: group [01] \(local rank [01] of local0, local1\)`).MatchString(out.String()) {
 		t.Errorf("the table does not name the slowest group:\n%s", out)
 	}
+}
+
+// A run on one node has its host name, unless it continues one of a release that stored none.
+func TestOneNodeHasItsName(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "r.jsonl")
+	run := func(want string, flags ...string) (errs string) {
+		args := []string{"run", "--local", "1x2", "--op", "broadcast", "-n", "2", "-w", "0", "--format", "nccl"}
+		cmd, _, messages := clitest.Command(t, append(args, flags...)...)
+		if err := cmd.Run(); clitest.ExitCode(err) != exitOK {
+			t.Fatalf("exit %d\n%s", clitest.ExitCode(err), messages)
+		}
+		all, _, err := store.ReadFile(path)
+		if err != nil || !slices.Equal(all[len(all)-1].Hosts, []string{want}) {
+			t.Fatalf("%v: the node is not %s in %v", err, want, all)
+		}
+		return messages.String()
+	}
+	if errs := run(hosttest.Name(t), "--sizes", "8", "--output", path); !strings.Contains(errs, "--op all_reduce --scope global") {
+		t.Errorf("no note on two tables:\n%s", errs)
+	}
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, _, _ := strings.Cut(string(text), "\n")
+	clitest.WriteFile(t, path, strings.ReplaceAll(first, strconv.Quote(hosttest.Name(t)), `"local0"`)+"\n")
+	run("local0", "--sizes", "8", "--resume", path)
 }
