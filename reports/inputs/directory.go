@@ -14,6 +14,7 @@ import (
 	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
+	"busbw/reports/textio"
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 	maxLogFiles    = 20_000
 )
 
-// Expand replaces each directory among names by its results files, or else by its logs. It does not descend.
+// Expand replaces each directory among names by its results files, or else by its logs, or else by those of its subdirectories.
 // leftOut has a line for each directory of which something is not read.
 func Expand(names []string) (files, leftOut []string, err error) {
 	for _, name := range names {
@@ -29,7 +30,7 @@ func Expand(names []string) (files, leftOut []string, err error) {
 			files = append(files, name)
 			continue
 		}
-		found, omitted, err := expandDirectory(name)
+		found, omitted, err := expandTree(name)
 		if err != nil {
 			return nil, leftOut, err
 		}
@@ -45,47 +46,140 @@ func Expand(names []string) (files, leftOut []string, err error) {
 	return files, leftOut, nil
 }
 
-// omissions describes what is left out of a directory, by reason.
-type omissions []string
+// An omission is a reason to leave out a file of a directory.
+type omission struct{ noun, reason string }
 
-func (o *omissions) add(noun, reason string, paths []string) {
-	if len(paths) > 0 {
-		names := sliceutil.Map(paths, func(path string) string { return textfmt.SanitizeCell(filepath.Base(path)) })
-		*o = append(*o, fmt.Sprintf("%s %s (%s)", textfmt.Count(len(paths), noun), reason, textfmt.List(names, 2)))
-	}
+// omissions holds the paths that are left out, in the order of their reasons.
+type omissions struct {
+	reasons        []omission
+	paths          map[omission][]string
+	subdirectories bool
 }
 
-func expandDirectory(name string) (files []string, omitted omissions, err error) {
-	dir, err := store.ReadDirectory(name)
+func (o *omissions) add(noun, reason string, paths []string) {
+	if len(paths) == 0 {
+		return
+	}
+	why := omission{noun, reason}
+	if o.paths == nil {
+		o.paths = map[omission][]string{}
+	}
+	if o.paths[why] == nil {
+		o.reasons = append(o.reasons, why)
+	}
+	o.paths[why] = append(o.paths[why], paths...)
+}
+
+// describe returns a text for each reason. It names files as dir shows them.
+func (o *omissions) describe(dir string) (texts []string) {
+	for _, why := range o.reasons {
+		names := sliceutil.Map(o.paths[why], func(path string) string {
+			return textfmt.SanitizeCell(strings.TrimPrefix(path, filepath.Clean(dir)+string(filepath.Separator)))
+		})
+		texts = append(texts, fmt.Sprintf("%s %s (%s)", textfmt.Count(len(names), why.noun), why.reason, textfmt.List(names, 2)))
+	}
+	if o.subdirectories {
+		texts = append(texts, "its subdirectories")
+	}
+	return texts
+}
+
+// A listing collects the files that one argument stands for.
+type listing struct {
+	files     []string
+	documents []string // Markdown and source code, which quote results and errors; not read yet
+	omitted   omissions
+	budget    store.MemoryBudget
+}
+
+// expandTree returns the first of these that has results: a directory, its subdirectories, and the documents of both.
+func expandTree(name string) (files, omitted []string, err error) {
+	below, err := subdirectories(name)
 	if err != nil {
 		return nil, nil, err
 	}
-	switch {
-	case len(dir.Results) > maxReportFiles:
-		return nil, nil, fmt.Errorf("%s: %d files; name those that the report should show (busbw results --dir %s lists them)",
-			name, len(dir.Results), textfmt.ShellQuote(name))
-	case len(dir.Results) > 0:
-		files = dir.Results
-		if dir.Report != "" {
-			files = append(files, dir.Report)
-		}
-		// The results may have been imported from these logs, which would then count twice.
-		others := dir.Others[:min(len(dir.Others), maxLogFiles)]
-		omitted.add("log", "beside results files", sliceutil.Filter(others, func(path string) bool { return survey(path, nil).isLog }))
-		return files, omitted, nil
-	case imports.HasDumps(name):
-		return []string{name}, nil, nil
-	case len(dir.Others) > maxLogFiles:
-		return nil, nil, fmt.Errorf("%s: %d files, expected at most %d; name those to read", name, len(dir.Others), maxLogFiles)
-	}
-	if files, omitted, err = selectLogs(dir.Others); err != nil {
+	var l listing
+	if err := l.addTree(name, below); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
-	entries, err := os.ReadDir(name)
-	if n := sliceutil.Count(entries, func(e fs.DirEntry) bool { return e.IsDir() && !strings.HasPrefix(e.Name(), ".") }); n > 0 {
-		omitted = append(omitted, "its subdirectories")
+	return l.files, l.omitted.describe(name), nil
+}
+
+func (l *listing) addTree(name string, below []string) error {
+	hasStored, err := l.addDirectories([]string{name})
+	if err != nil {
+		return err
 	}
-	return files, omitted, err
+	if len(l.files) > 0 {
+		l.omitted.subdirectories = len(below) > 0 && !hasStored
+	} else if _, err := l.addDirectories(below); err != nil {
+		return err
+	}
+	if len(l.files) == 0 {
+		return l.addLogs(l.documents)
+	}
+	l.omitted.add("file", "of Markdown or source code", l.documents)
+	return nil
+}
+
+// subdirectories returns the visible ones in natural order. It leaves out links, such as "latest", whose files would count twice.
+func subdirectories(dir string) (paths []string, err error) {
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
+			paths = append(paths, filepath.Join(dir, e.Name()))
+		}
+	}
+	slices.SortFunc(paths, textfmt.CompareNatural)
+	return paths, err
+}
+
+// addDirectories adds the results files of each directory, or else its dumps or its logs. hasStored is false if there are only logs.
+func (l *listing) addDirectories(names []string) (hasStored bool, err error) {
+	var others []string
+	stored := 0
+	for _, name := range names {
+		dir, err := store.ReadDirectory(name)
+		if err != nil {
+			return false, err
+		}
+		switch stored += len(dir.Results); {
+		case stored > maxReportFiles:
+			return false, fmt.Errorf("%d files; name those that the report should show (busbw results --dir %s lists them)",
+				stored, textfmt.ShellQuote(name))
+		case len(dir.Results) > 0:
+			l.addResults(dir)
+		case imports.HasDumps(name):
+			l.files = append(l.files, name)
+		default:
+			others = append(others, dir.Others...)
+		}
+		if n := len(others) + len(l.documents); n > maxLogFiles {
+			return false, fmt.Errorf("%d files, expected at most %d; name those to read", n, maxLogFiles)
+		}
+	}
+	hasStored = len(l.files) > 0
+	l.documents = append(l.documents, sliceutil.Filter(others, isDocument)...)
+	return hasStored, l.addLogs(slices.DeleteFunc(others, isDocument))
+}
+
+// addResults leaves out the logs beside results files. The results may have been imported from them, and would then count twice.
+func (l *listing) addResults(dir store.Directory) {
+	l.files = append(l.files, dir.Results...)
+	if dir.Report != "" {
+		l.files = append(l.files, dir.Report)
+	}
+	isLog := func(path string) bool { return !isDocument(path) && !textio.IsBinary(path) && survey(path, nil).isLog }
+	l.omitted.add("log", "beside results files", sliceutil.Filter(dir.Others[:min(len(dir.Others), maxLogFiles)], isLog))
+}
+
+// isDocument reports whether the last suffix is that of Markdown or source code. Schedulers name a job's log run.sh.o4711.
+func isDocument(path string) bool {
+	return slices.Contains([]string{
+		".md", ".markdown", ".mdx", ".rst", ".html", ".ipynb", ".sh", ".bash", ".zsh", ".csh", ".ps1", ".sbatch", ".slurm", ".pbs", ".lsf",
+		".py", ".pl", ".rb", ".awk", ".js", ".ts", ".go", ".rs", ".java", ".c", ".cc", ".cpp", ".cxx", ".cu", ".h", ".hpp", ".cuh",
+		".mk", ".cmake", ".yaml", ".yml", ".patch", ".diff",
+	}, strings.ToLower(filepath.Ext(path)))
 }
 
 // contents is what decides whether a file of a directory is read.
@@ -122,16 +216,20 @@ func survey(path string, budget *store.MemoryBudget) contents {
 
 func (c contents) stem() string { return strings.TrimSuffix(c.path, filepath.Ext(c.path)) }
 
-// selectLogs leaves out the files without results. If some logs list their nodes, it also leaves out those that do not, which are
+// addLogs leaves out the files without results. If some logs list their nodes, it also leaves out those that do not, which are
 // mostly extracts. One that shows a fault stays, unless the log of the same name shows one too.
-func selectLogs(paths []string) (logs []string, omitted omissions, err error) {
-	var budget store.MemoryBudget
+func (l *listing) addLogs(paths []string) error {
+	var binaries []string
 	var all []contents
 	anyHasNodes, isReported := false, map[string]bool{}
 	for _, path := range slices.SortedFunc(slices.Values(paths), textfmt.CompareNatural) {
-		c := survey(path, &budget)
+		if textio.IsBinary(path) { // parsing a container image would take an hour
+			binaries = append(binaries, path)
+			continue
+		}
+		c := survey(path, &l.budget)
 		if c.overBudget != nil {
-			return nil, nil, fmt.Errorf("its logs have the limits of one results file: %w", c.overBudget)
+			return fmt.Errorf("its logs have the limits of one results file: %w", c.overBudget)
 		}
 		all = append(all, c)
 		anyHasNodes = anyHasNodes || c.hasNodes
@@ -148,10 +246,11 @@ func selectLogs(paths []string) (logs []string, omitted omissions, err error) {
 		case isExtract && (!c.isBad || isReported[c.stem()]):
 			extracts = append(extracts, c.path)
 		default:
-			logs = append(logs, c.path)
+			l.files = append(l.files, c.path)
 		}
 	}
-	omitted.add("file", "without nodes", extracts)
-	omitted.add("file", "without results", stray)
-	return logs, omitted, nil
+	l.omitted.add("file", "without nodes", extracts)
+	l.omitted.add("file", "without results", stray)
+	l.omitted.add("file", "without text", binaries)
+	return nil
 }

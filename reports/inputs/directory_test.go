@@ -1,6 +1,7 @@
 package inputs
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -34,7 +35,7 @@ func TestExpandKeepsLogsAndFaults(t *testing.T) {
 	if got := sliceutil.Map(files, filepath.Base); err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v; want %q", got, err, want)
 	}
-	if len(leftOut) != 1 || !strings.Contains(leftOut[0], "2 files without nodes") || !strings.Contains(leftOut[0], "3 files without results") {
+	if len(leftOut) != 1 || !strings.Contains(leftOut[0], "2 files without nodes") || !strings.Contains(leftOut[0], "2 files without results") {
 		t.Errorf("left out: %q", leftOut)
 	}
 }
@@ -80,6 +81,41 @@ func TestEditedLogBesideItsOriginal(t *testing.T) {
 		tables := scaling.Tables(loaded.Records)
 		if failed := tables[0].Cells[0].JobFailed; len(tables) != c.tables || failed != c.jobFailed {
 			t.Errorf("%s: %d tables, job failed: %t", name, len(tables), failed)
+		}
+	}
+}
+
+func TestExpandPrefersLogsThenSubdirectoriesThenDocuments(t *testing.T) {
+	log, err := os.ReadFile("../../docs/examples/series/nodes-2.log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ files, want, named string }{
+		{"a.log b.txt c.csv run.sh.o47 README.md run.SH x/d.log", "a.log b.txt c.csv run.sh.o47", "README.md"},
+		{"a.log image.bin", "a.log", "image.bin"},
+		{"README.md n2/a.log n10/a.log n10/deep/b.log scripts/run.py .git/c.log", "n2/a.log n10/a.log", "scripts/run.py"},
+		{"a.jsonl x/b.log", "a.jsonl", ""},
+		{"x/a.jsonl x/a.log y/b.log", "x/a.jsonl y/b.log", "x/a.log"},
+		{"results.md image.bin", "results.md", "image.bin"},
+		{"x/results.md", "x/results.md", ""},
+	} {
+		dir := t.TempDir()
+		for _, name := range strings.Fields(c.files) {
+			path, text := filepath.Join(dir, name), log
+			if name == "image.bin" {
+				text = append(make([]byte, 1<<16), log...)
+			}
+			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, 0o644)); err != nil {
+				t.Fatal(err)
+			}
+			if files, _, err := Expand([]string{path}); err != nil || !slices.Equal(files, []string{path}) {
+				t.Errorf("%s is not read when it is named: %v", name, err)
+			}
+		}
+		files, leftOut, err := Expand([]string{dir})
+		got := strings.ReplaceAll(strings.Join(files, " "), dir+"/", "")
+		if err != nil || got != c.want || !strings.Contains(strings.Join(leftOut, ""), c.named) {
+			t.Errorf("%s: read %s, and %q, %v; want %s", c.files, got, leftOut, err, c.want)
 		}
 	}
 }

@@ -1,0 +1,57 @@
+package textio
+
+import (
+	"bytes"
+	"compress/gzip"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestIsBinary(t *testing.T) {
+	random := rand.NewChaCha8([32]byte{1})
+	noise := make([]byte, 2*blockBytes)
+	_, _ = random.Read(noise)
+	weights := slices.Clone(noise) // bfloat16 near 0.01, whose high byte is printable
+	for i := 1; i < len(weights); i += 2 {
+		weights[i] = 0x3c
+	}
+	log := []byte(strings.Repeat("  1048576  262144  float  sum  -1  41.2  25.45  44.54  0\r\n", 2000))
+	damaged := slices.Clone(log)
+	for range 2000 {
+		damaged[random.Uint64()%blockBytes] = byte(random.Uint64())
+	}
+	var wide []byte
+	for _, c := range log {
+		wide = append(wide, c, 0)
+	}
+	for name, c := range map[string]struct {
+		data   []byte
+		binary bool
+	}{
+		"noise": {noise, true}, "weights": {weights, true}, "zeros": {make([]byte, 1000), true},
+		"a header before noise": {slices.Concat(log[:4096], noise), true},
+		"a log":                 {log, false}, "damaged": {damaged, false}, "UTF-16": {wide, false},
+		"a hole before a log": {slices.Concat(make([]byte, 4096), log), false},
+		"Chinese":             {[]byte(strings.Repeat("测试结果\n", 100)), false},
+		"short":               {[]byte("ok"), false}, "empty": {nil, false},
+	} {
+		var packed bytes.Buffer
+		z := gzip.NewWriter(&packed)
+		if _, err := z.Write(c.data); err != nil || z.Close() != nil {
+			t.Fatal(err)
+		}
+		for form, data := range map[string][]byte{"plain": c.data, "gzip": packed.Bytes()} {
+			path := filepath.Join(t.TempDir(), "file")
+			if err := os.WriteFile(path, data, 0o644); err != nil {
+				t.Fatal(err)
+			}
+			if got := IsBinary(path); got != c.binary {
+				t.Errorf("%s, %s: binary is %t", name, form, got)
+			}
+		}
+	}
+}
