@@ -94,10 +94,20 @@ func seriesPoints(measurements []record.Measurement) (points []seriesPoint) {
 		run   string
 		nodes int
 	}
-	setups := scaling.Setups(sliceutil.Map(measurements, func(m record.Measurement) record.Result { return m.Result }))
-	for _, own := range sliceutil.GroupBy(measurements, func(m record.Measurement) part { return part{m.Run, m.Nodes} }) {
-		if outOfPlace := sliceutil.Filter(own, func(m record.Measurement) bool { return !m.InPlace }); len(outOfPlace) > 0 {
+	all := sliceutil.Pointers(measurements)
+	setups := scaling.Setups(sliceutil.Map(all, func(m *record.Measurement) *record.Result { return &m.Result }))
+	var shown []*record.Measurement
+	partOf := func(m *record.Measurement) part { return part{m.Run, m.Nodes} }
+	for _, own := range sliceutil.GroupBy(all, partOf) {
+		if outOfPlace := sliceutil.Filter(own, func(m *record.Measurement) bool { return !m.InPlace }); len(outOfPlace) > 0 {
 			own = outOfPlace
+		}
+		shown = append(shown, own...)
+	}
+	for _, chosen := range sliceutil.GroupBy(atCommonSizes(shown, setups), partOf) {
+		own, setupOf := sliceutil.Values(chosen), map[*record.Measurement]string{}
+		for i := range own {
+			setupOf[&own[i]] = setups[&chosen[i].Result]
 		}
 		for _, h := range headlines(own) {
 			if h.compared == nil {
@@ -105,12 +115,33 @@ func seriesPoints(measurements []record.Measurement) (points []seriesPoint) {
 			}
 			for _, a := range h.compared {
 				for _, m := range a.results.widestFirst() {
-					points = append(points, seriesPoint{m, seriesTestOf(m, a.name, setups[m.Key()])})
+					points = append(points, seriesPoint{m, seriesTestOf(m, a.name, setupOf[m])})
 				}
 			}
 		}
 	}
 	return sliceutil.Filter(points, func(p seriesPoint) bool { return p.Ranks != 1 })
+}
+
+// atCommonSizes leaves each count only the size at which the counts of its test are compared, if it has that size.
+func atCommonSizes(measurements []*record.Measurement, setups map[*record.Result]string) []*record.Measurement {
+	type series struct{ op, engine, setup string }
+	seriesOf := func(m *record.Measurement) series { return series{m.Op, m.Engine, setups[&m.Result]} }
+	placeOf := func(m *record.Measurement) scaling.Place {
+		return scaling.Place{Column: scaling.Column{Nodes: m.Nodes, Ranks: m.TotalRanks()}, Size: m.NominalBytes()}
+	}
+	valid := sliceutil.Filter(measurements, func(m *record.Measurement) bool { return m.Timed && !m.HasWrongData() })
+	isReplaced := map[*record.Measurement]bool{}
+	for _, own := range sliceutil.GroupBy(valid, seriesOf) {
+		size := scaling.CommonSize(sliceutil.Map(own, placeOf))
+		for _, count := range sliceutil.GroupBy(own, func(m *record.Measurement) scaling.Column { return placeOf(m).Column }) {
+			hasSize := slices.ContainsFunc(count, func(m *record.Measurement) bool { return m.NominalBytes() == size })
+			for _, m := range count {
+				isReplaced[m] = hasSize && m.NominalBytes() != size
+			}
+		}
+	}
+	return sliceutil.Filter(valid, func(m *record.Measurement) bool { return !isReplaced[m] })
 }
 
 func seriesTestOf(m *record.Measurement, algorithm, setup string) seriesTest {

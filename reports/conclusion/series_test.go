@@ -107,3 +107,16 @@ func TestSpeedOfASeriesKeepsSetupsApart(t *testing.T) {
 		}
 	}
 }
+
+func TestSpeedOfASeriesIsAtACommonSize(t *testing.T) {
+	results := seriesAt(300, 150, 90)
+	for _, r := range results[1:] { // twice as fast at 4 GiB, which the first count lacks
+		r.Bytes, r.Seconds = 4<<30, slices.Repeat([]float64{2 * r.Seconds[0]}, 6)
+		results = append(results, r)
+	}
+	for i, want := range []string{"90.00", "180.0"} { // without the first count, the others share 4 GiB
+		if speed := Summarize(results[i:]).Speed; !strings.Contains(speed, want+" GB/s on 4 nodes") {
+			t.Errorf("%q, want %s GB/s on 4 nodes", speed, want)
+		}
+	}
+}

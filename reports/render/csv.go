@@ -150,7 +150,7 @@ func writeCSV(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) err
 // settingsColumn returns the column of the settings in which results differ, or nil if there are none and they are not of a sweep.
 // A single variant of a sweep gets all of its settings.
 func settingsColumn(results []record.Result) []csvColumn {
-	chosen := sliceutil.Filter(results, func(r record.Result) bool { return r.Verb == record.SweepVerb || belongsInScaling(r) })
+	chosen := sliceutil.Filter(results, func(r record.Result) bool { return r.Verb == record.SweepVerb || belongsInScaling(&r) })
 	for i := range chosen {
 		chosen[i].Config = scaling.Settings(&chosen[i])
 	}

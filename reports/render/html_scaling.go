@@ -22,7 +22,7 @@ func (g *measuredGrids) page() pagePlan {
 func newMeasuredGroup(id string, t *scaling.Table) planGroup {
 	g := planGroup{ID: id, Heading: textfmt.SanitizeCell(t.Op), IsMeasured: true, Notes: gridNotes(t)}
 	g.Detail = strings.TrimLeft(strings.TrimPrefix(t.Title, g.Heading), ", ")
-	g.Grid = measuredGrid(t).pageTable("Measured "+GridUnit(t.Sizes), sliceutil.Map(t.Columns, columnText))
+	g.Grid = measuredGrid(t).pageTable("Measured "+GridUnit(t.Sizes), sliceutil.Map(t.Columns, columnHeading))
 	g.Grid.Label = g.Grid.Name + ", " + t.Title + " " + id
 	if layouts := sliceutil.Distinct(sliceutil.Map(t.Columns, layoutText)); len(layouts) > 1 {
 		g.Chart.Layouts = layouts
@@ -37,15 +37,32 @@ func newMeasuredGroup(id string, t *scaling.Table) planGroup {
 		if !ok {
 			continue
 		}
-		p.Unsure = cellMarks(c) != ""
+		p.Unsure = CellMarks(c) != ""
 		p.Text = fmt.Sprintf("%s: %s, busbw %s GB/s", placeText(c), textfmt.Time(m.Stats.Median), textfmt.OptionalRate(m.Busbw()))
 		g.HasBusbw = g.HasBusbw || p.Bus != nil
 		g.Chart.Points = append(g.Chart.Points, planPoint{curvePoint: p, Nodes: c.Nodes, Layout: layoutText(c.Column)})
 	}
 	if len(g.Chart.Points) > 0 {
-		g.chooseCurves(t.Sizes, slices.Compact(sliceutil.Map(t.Columns, func(c scaling.Column) int { return c.Nodes })))
+		g.chooseCurves(sharedSizes(t), slices.Compact(sliceutil.Map(t.Columns, func(c scaling.Column) int { return c.Nodes })))
+		g.BySize = g.BySize || len(t.Sizes) > 1
 	}
 	return g
+}
+
+// columnHeading has two lines, so that eight columns fit the page.
+func columnHeading(c scaling.Column) string { return strings.Replace(columnText(c), ", ", "\n", 1) }
+
+// sharedSizes returns the size at which the columns are compared, after the smaller ones that most columns have.
+func sharedSizes(t *scaling.Table) []int64 {
+	places := sliceutil.Map(sliceutil.Filter(t.Cells, (*scaling.Cell).Valid), func(c *scaling.Cell) scaling.Place { return c.Place })
+	if len(places) == 0 {
+		return t.Sizes
+	}
+	common, columns := scaling.CommonSize(places), map[int64]int{}
+	for _, p := range places {
+		columns[p.Size]++
+	}
+	return append(sliceutil.Filter(t.Sizes, func(size int64) bool { return size < common && 2*columns[size] > len(t.Columns) }), common)
 }
 
 // layoutText is equal for the columns that one curve over the nodes may connect.

@@ -57,7 +57,7 @@ func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal)
 func plannerRow(cell *scaling.Cell) []string {
 	m := &cell.Measurement
 	c := formatCells(m, false)
-	limit, mark := textfmt.None, cellMarks(cell)
+	limit, mark := textfmt.None, CellMarks(cell)
 	if m.Limit != nil {
 		limit = m.Ceiling().Label()
 	}

@@ -18,44 +18,54 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// measuredGrids is the part of a report that shows tests on several numbers of nodes or ranks.
+// measuredGrids is the part of a report that shows tests of several files, or on several numbers of nodes or ranks.
 type measuredGrids struct {
 	facts  []headerRow
 	tables []*scaling.Table
 }
 
-// splitGrids returns the grids of results, or nil if no test has several columns. runs are those that still need their own tables,
-// such as that of NVLink against the network.
+// splitGrids returns the grids of results, or nil if they are of one file and no test has several columns. runs are those that still
+// need their own tables, such as that of NVLink against the network.
 func splitGrids(results []record.Result) (grids *measuredGrids, runs [][]record.Result) {
 	all := splitCounts(results)
-	if len(all) < 2 {
-		return nil, all
-	}
-	var shown [][]record.Result
+	var shown, rest [][]*record.Result
 	for _, run := range all {
 		isPlain := sliceutil.All(run, belongsInScaling)
-		if isPlain && slices.ContainsFunc(sliceutil.Pointers(run), scaling.Takes) {
+		if isPlain && slices.ContainsFunc(run, scaling.Takes) {
 			shown = append(shown, run)
 		}
-		if !isPlain || !sliceutil.All(sliceutil.Pointers(run), needsNoTable) {
-			runs = append(runs, run)
+		if !isPlain || !sliceutil.All(run, needsNoTable) {
+			rest = append(rest, run)
 		}
 	}
-	tables := scaling.Tables(slices.Concat(shown...))
-	tables = slices.DeleteFunc(tables, func(t *scaling.Table) bool { return isOfEachNode(&t.Cells[0].Result) })
-	if !slices.ContainsFunc(tables, func(t *scaling.Table) bool { return len(t.Columns) > 1 }) {
-		return nil, all
+	if len(all) < 2 {
+		return nil, sliceutil.Map(all, sliceutil.Values)
 	}
-	return &measuredGrids{facts: gridFacts(shown), tables: tables}, runs
+	tables := scaling.TablesOf(slices.Concat(shown...))
+	tables = slices.DeleteFunc(tables, func(t *scaling.Table) bool { return isOfEachNode(&t.Cells[0].Result) })
+	hasSeveralColumns := slices.ContainsFunc(tables, func(t *scaling.Table) bool { return len(t.Columns) > 1 })
+	hasSeveralFiles := slices.ContainsFunc(shown, func(run []*record.Result) bool { return fileOf(run[0]) != fileOf(shown[0][0]) })
+	if len(tables) == 0 || !hasSeveralColumns && !hasSeveralFiles {
+		return nil, sliceutil.Map(all, sliceutil.Values)
+	}
+	return &measuredGrids{facts: gridFacts(shown), tables: tables}, sliceutil.Map(rest, sliceutil.Values)
+}
+
+// fileOf is equal for the tests of one log, whose runs are named "FILE#1", "FILE#2" and so on. Each busbw run has its own file.
+func fileOf(r *record.Result) string {
+	if i := strings.LastIndexByte(r.Run, '#'); i >= 0 {
+		return r.Run[:i]
+	}
+	return r.Run
 }
 
 // splitCounts is like splitRuns, but each number of nodes of one busbw run stands alone.
-func splitCounts(results []record.Result) [][]record.Result {
+func splitCounts(results []record.Result) [][]*record.Result {
 	type part struct {
 		run   string
 		nodes int
 	}
-	return sliceutil.GroupBy(results, func(r record.Result) part {
+	return sliceutil.GroupBy(sliceutil.Pointers(results), func(r *record.Result) part {
 		if r.Verb == record.RunVerb {
 			return part{r.Run, r.Nodes}
 		}
@@ -64,7 +74,7 @@ func splitCounts(results []record.Result) [][]record.Result {
 }
 
 // belongsInScaling reports whether r is of busbw run or of another benchmark. Acceptances, sweeps and the rest have their own reports.
-func belongsInScaling(r record.Result) bool {
+func belongsInScaling(r *record.Result) bool {
 	isOfRun := r.Verb == record.RunVerb || r.Verb == "" && r.Scope != record.PairScope && r.Scope != record.DeviceScope
 	return isOfRun && !r.IsPrediction() && r.Source != compare.FromTraining
 }
@@ -84,19 +94,19 @@ func needsNoTable(r *record.Result) bool {
 const maxGridNotes = 6
 
 // gridFacts says what the grids rest on.
-func gridFacts(runs [][]record.Result) []headerRow {
+func gridFacts(runs [][]*record.Result) []headerRow {
 	var names, sources, gpus, failures []string
 	var own []record.Result
 	var hosts []headerRow
-	common := scaling.Settings(&runs[0][0])
+	common := scaling.Settings(runs[0][0])
 	for _, run := range runs {
-		r := &run[0]
+		r := run[0]
 		names, sources = append(names, r.Run), append(sources, textfmt.SanitizeText(r.Source))
 		for i := range run {
 			maps.DeleteFunc(common, func(name, value string) bool { return run[i].Config[name] != value })
 		}
 		if !r.IsImported() {
-			own = append(own, run...)
+			own = append(own, sliceutil.Values(run)...)
 			hosts = append(hosts, headerRow{"nodes", strings.TrimSuffix(fmt.Sprintf("%d: %s", r.Nodes, compare.NameNodes(r.Hosts)), ": ")})
 		} else if model := r.GPUModelName(); model != "" {
 			gpus = append(gpus, textfmt.SanitizeCell(model))
@@ -137,8 +147,8 @@ const (
 	noisyMark    = "?"
 )
 
-// cellMarks returns the reasons to doubt a cell's number.
-func cellMarks(c *scaling.Cell) (marks string) {
+// CellMarks returns the reasons to doubt a cell's number.
+func CellMarks(c *scaling.Cell) (marks string) {
 	if c.Valid() && (len(c.Faults) > 0 || c.JobFailed) {
 		marks = failedMark
 	}
@@ -168,7 +178,7 @@ func measuredText(c *scaling.Cell) string {
 
 func measuredGrid(t *scaling.Table) Grid {
 	return NewGrid(t.Sizes, sliceutil.Map(t.Cells, func(c *scaling.Cell) GridCell {
-		return GridCell{Place: c.Place, Text: measuredText(c) + cmp.Or(cellMarks(c), " ")}
+		return GridCell{Place: c.Place, Text: measuredText(c) + cmp.Or(CellMarks(c), " ")}
 	}))
 }
 
@@ -199,14 +209,37 @@ func gridNotes(t *scaling.Table) (notes []string) {
 			span = ShortTimes(c.Fastest, c.Slowest)
 		}
 		notes = append(notes, fmt.Sprintf("%s: repeats differ by over %s, most at %s: %s. Their nodes or unrecorded settings may differ.",
-			disagreeMark, textfmt.Percent(scaling.MaxSpread), placeText(c), span))
+			disagreeMark, textfmt.Percent(scaling.MaxSpread), placeText(c), span)+slowestText(c))
 	}
-	for _, mark := range []headerRow{{failedMark, "a job failed, at this size or another"}, {noisyMark, noisyMeaning}} {
-		if slices.ContainsFunc(valid, func(c *scaling.Cell) bool { return strings.Contains(cellMarks(c), mark.Label) }) {
+	for _, mark := range MarkMeanings(valid) {
+		if mark.Label != disagreeMark {
 			notes = append(notes, mark.Label+": "+mark.Text+".")
 		}
 	}
 	return append(notes, firstNotes(cellProblems(t))...)
+}
+
+// MarkMeanings explains the [CellMarks] that valid cells have.
+func MarkMeanings(valid []*scaling.Cell) []record.ModelFact {
+	return sliceutil.Filter([]record.ModelFact{
+		{Label: disagreeMark, Text: "repeats differ by over " + textfmt.Percent(scaling.MaxSpread)},
+		{Label: failedMark, Text: "a job failed, at this size or another"},
+		{Label: noisyMark, Text: noisyMeaning},
+	}, func(mark record.ModelFact) bool {
+		return slices.ContainsFunc(valid, func(c *scaling.Cell) bool { return strings.Contains(CellMarks(c), mark.Label) })
+	})
+}
+
+// slowestText names the slowest repeat of a cell, if the repeats are of several runs: by its node, or else by its run.
+func slowestText(c *scaling.Cell) string {
+	r := c.SlowestRepeat()
+	switch {
+	case sliceutil.All(c.Repeats, func(other *record.Result) bool { return other.Run == r.Run }):
+		return ""
+	case len(r.Hosts) == 1:
+		return " The slowest is " + textfmt.SanitizeText(r.Run) + ", on " + textfmt.SanitizeNode(r.Hosts[0]) + "."
+	}
+	return " The slowest is " + textfmt.SanitizeText(r.Run) + "."
 }
 
 // cellProblems returns each problem of the cells once, with its places. Those of cells without a number come first.

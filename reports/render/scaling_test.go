@@ -109,3 +109,30 @@ func TestSeriesNamesEachGPUModel(t *testing.T) {
 		t.Errorf("%q, want both models once", got)
 	}
 }
+
+func TestSeveralFilesGetAGridOnOneCount(t *testing.T) {
+	for second, hasGrid := range map[string]bool{"a#b.log#2": false, "a#c.log#1": true} {
+		results := []record.Result{onNodes(1, 1<<30, 400), onNodes(1, 1<<30, 200)}
+		results[0].Run, results[1].Run = "a#b.log#1", second
+		grids, _ := splitGrids(results)
+		if (grids != nil) != hasGrid {
+			t.Fatalf("%s: grid: %t", second, grids != nil)
+		}
+		if hasGrid && !strings.Contains(strings.Join(gridNotes(grids.tables[0]), " "), second) {
+			t.Errorf("the slower run is not named: %q", gridNotes(grids.tables[0]))
+		}
+	}
+}
+
+func TestChartEndsAtASizeOfAllCounts(t *testing.T) {
+	var results []record.Result
+	for nodes, end := range map[int]int64{1: 1 << 30, 2: 16 << 30, 4: 4 << 30} {
+		for size := int64(1 << 20); size <= end; size *= 2 {
+			results = append(results, onNodes(nodes, size, 100))
+		}
+	}
+	grids, _ := splitGrids(results)
+	if sizes := grids.page().Groups[0].Chart.Curves.Bytes; slices.Max(sizes) != 1<<30 {
+		t.Errorf("curves for %v", sizes)
+	}
+}

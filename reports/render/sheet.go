@@ -66,7 +66,7 @@ func SheetNumber(v float64) string { return significantDigits(v, 4) }
 
 // NewSheetRow returns the row of a cell. Its range is that of the repeats, or of a stored prediction.
 func NewSheetRow(t *scaling.Table, c *scaling.Cell) SheetRow {
-	row := SheetRow{Cluster: t.Difference, Operation: t.Op, Place: c.Place, Basis: basisOf(c)}
+	row := SheetRow{Cluster: t.Difference, Operation: t.Op, Place: c.Place, Basis: BasisOf(c)}
 	if !c.Valid() {
 		return row
 	}
@@ -80,7 +80,8 @@ func NewSheetRow(t *scaling.Table, c *scaling.Cell) SheetRow {
 	return row
 }
 
-func basisOf(c *scaling.Cell) SheetBasis {
+// BasisOf says what the numbers of a cell are.
+func BasisOf(c *scaling.Cell) SheetBasis {
 	switch {
 	case c.HasWrongData():
 		return BasisWrong

@@ -26,6 +26,9 @@ type Table struct {
 	Columns    []Column
 	Sizes      []int64 // as requested, in ascending order
 	Cells      []*Cell // by column, then by size; what was not measured has none
+
+	traits traits
+	runs   map[string]bool
 }
 
 // A Column is the extent of a test.
@@ -53,6 +56,7 @@ func placeOf(r *record.Result) Place {
 type Cell struct {
 	record.Measurement
 	Place
+	Repeats          []*record.Result
 	Fastest, Slowest float64 // seconds of the repeats; 0 if none was timed
 	JobFailed        bool    // the log of a repeat reports a failure elsewhere
 }
@@ -75,14 +79,22 @@ func (c *Cell) BusbwAt(seconds float64) float64 {
 	return gbps * c.Stats.Median / seconds
 }
 
+// SlowestRepeat returns the repeat that took the longest. c must be Valid, and not a prediction.
+func (c *Cell) SlowestRepeat() *record.Result {
+	return slices.MaxFunc(sliceutil.Filter(c.Repeats, isTimed), func(a, b *record.Result) int {
+		return cmp.Compare(a.LaunchTime(), b.LaunchTime())
+	})
+}
+
+func isOfFailedJob(r *record.Result) bool { return r.Stated != nil && r.Stated.Crash != "" }
+
 func newCell(place Place, repeats []*record.Result) *Cell {
-	launches := sliceutil.Map(repeats, func(r *record.Result) record.Result { return *r })
-	c := &Cell{Measurement: record.MergeLaunches(launches), Place: place}
+	c := &Cell{Measurement: record.MergeLaunches(sliceutil.Values(repeats)), Place: place, Repeats: repeats}
 	for _, r := range repeats {
 		if isTimed(r) {
 			t := r.LaunchTime()
 			c.Fastest, c.Slowest = min(cmp.Or(c.Fastest, t), t), max(c.Slowest, t)
-			c.JobFailed = c.JobFailed || r.Stated != nil && r.Stated.Crash != ""
+			c.JobFailed = c.JobFailed || isOfFailedJob(r)
 		}
 	}
 	return c
@@ -103,7 +115,10 @@ func Takes(r *record.Result) bool {
 }
 
 // Tables arranges the results that it Takes. The tables of an operation are adjacent, in the order of their first results.
-func Tables(results []record.Result) (tables []*Table) {
+func Tables(results []record.Result) []*Table { return TablesOf(sliceutil.Pointers(results)) }
+
+// TablesOf is like [Tables], and spares a copy of selected results.
+func TablesOf(results []*record.Result) (tables []*Table) {
 	for _, tests := range testsByOp(results) {
 		differing := differingTraits(tests)
 		for _, t := range tests {
@@ -113,9 +128,9 @@ func Tables(results []record.Result) (tables []*Table) {
 	return tables
 }
 
-// Setups returns, by the key of each result, the hardware and settings that set its table apart from the others of its operation.
-func Setups(results []record.Result) map[string]string {
-	setups := map[string]string{}
+// Setups returns, for each result, the hardware and settings that set its table apart from the others of its operation.
+func Setups(results []*record.Result) map[*record.Result]string {
+	setups := map[*record.Result]string{}
 	for _, tests := range testsByOp(results) {
 		differing := sliceutil.Filter(differingTraits(tests), trait.isOfSetup)
 		if len(differing) == 0 {
@@ -124,15 +139,15 @@ func Setups(results []record.Result) map[string]string {
 		for _, t := range tests {
 			setup := t.traits.describe(differing)
 			for _, r := range t.results {
-				setups[r.Key()] = setup
+				setups[r] = setup
 			}
 		}
 	}
 	return setups
 }
 
-func testsByOp(results []record.Result) (all [][]*test) {
-	taken := sliceutil.Filter(sliceutil.Pointers(results), Takes)
+func testsByOp(results []*record.Result) (all [][]*test) {
+	taken := sliceutil.Filter(results, Takes)
 	machines := machinesOf(results)
 	for _, ofOp := range sliceutil.GroupBy(taken, func(r *record.Result) string { return r.Op }) {
 		var tests []*test
@@ -223,6 +238,10 @@ func (t *test) table(differing []trait) *Table {
 	op := t.results[0].Op
 	table := &Table{
 		Op: op, Difference: t.traits.describe(differing), Title: t.traits.title(op, differing), Whole: t.traits[trait{kind: grouping}] == "",
+		traits: t.traits, runs: map[string]bool{},
+	}
+	for _, r := range t.results {
+		table.runs[r.Run] = true
 	}
 	for _, repeats := range sliceutil.GroupBy(t.results, placeOf) {
 		table.Cells = append(table.Cells, newCell(placeOf(repeats[0]), repeats))

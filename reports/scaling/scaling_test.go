@@ -138,3 +138,27 @@ func TestWrongDataWithoutAScopeSpoilsItsCell(t *testing.T) {
 		t.Error("the cell has a bandwidth")
 	}
 }
+
+func TestCommonSize(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		ends []int64 // of each column, whose sizes double from 1 MiB
+		want int64
+	}{
+		{[]int64{gib, gib, 16 * gib, 4 * gib}, gib},
+		{[]int64{8 * gib, 16 * gib, 4 * gib}, 4 * gib},
+		{[]int64{8 * mib, 8 * gib, 8 * gib}, 8 * gib},
+		{[]int64{128 * mib, 8 * gib}, 128 * mib},
+		{[]int64{2 * mib}, 2 * mib},
+	} {
+		var places []Place
+		for i, end := range c.ends {
+			for size := int64(mib); size <= end; size *= 2 {
+				places = append(places, Place{Column{Nodes: i + 1}, size})
+			}
+		}
+		if got := CommonSize(places); got != c.want {
+			t.Errorf("%v: %d, want %d", c.ends, got, c.want)
+		}
+	}
+}

@@ -138,9 +138,9 @@ const anyNodes = -1
 func siteOf(r *record.Result) launchSite { return launchSite{r.Run, r.Engine, r.Nodes} }
 
 // machinesOf returns the traits of the hardware and the network at each site, and under anyNodes those of a run's last site.
-func machinesOf(results []record.Result) map[launchSite]traits {
+func machinesOf(results []*record.Result) map[launchSite]traits {
 	machines := map[launchSite]traits{}
-	for _, atSite := range sliceutil.GroupBy(sliceutil.Pointers(results), siteOf) {
+	for _, atSite := range sliceutil.GroupBy(results, siteOf) {
 		if sliceutil.All(atSite, func(r *record.Result) bool { return r.Error != "" }) {
 			continue
 		}

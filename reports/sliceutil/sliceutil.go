@@ -14,13 +14,14 @@ func Map[T, R any](s []T, f func(T) R) []R {
 }
 
 // Filter returns a new slice with the elements that satisfy f.
-func Filter[T any](s []T, f func(T) bool) (out []T) {
-	for _, x := range s {
+func Filter[T any](s []T, f func(T) bool) []T {
+	var kept []int // elements can be large, so the result is allocated once
+	for i, x := range s {
 		if f(x) {
-			out = append(out, x)
+			kept = append(kept, i)
 		}
 	}
-	return out
+	return Map(kept, func(i int) T { return s[i] })
 }
 
 // Count returns the number of elements that satisfy f.
@@ -48,16 +49,22 @@ func Sum[T int | float64](s []T) (sum T) {
 
 // GroupBy collects the elements with equal keys. Groups and their elements are in order of first appearance.
 func GroupBy[T any, K comparable](s []T, key func(T) K) (groups [][]T) {
-	index := map[K]int{}
-	for _, x := range s {
+	index, groupOf := map[K]int{}, make([]int, len(s))
+	var sizes []int // elements can be large, so each group is allocated once
+	for at, x := range s {
 		k := key(x)
 		i, seen := index[k]
 		if !seen {
-			i = len(groups)
+			i = len(sizes)
 			index[k] = i
-			groups = append(groups, nil)
+			sizes = append(sizes, 0)
 		}
-		groups[i] = append(groups[i], x)
+		groupOf[at] = i
+		sizes[i]++
+	}
+	groups = Map(sizes, func(n int) []T { return make([]T, 0, n) })
+	for at, i := range groupOf {
+		groups[i] = append(groups[i], s[at])
 	}
 	return groups
 }
@@ -92,3 +99,6 @@ func Pointers[T any](s []T) (out []*T) {
 	}
 	return out
 }
+
+// Values returns copies of the elements that s points to.
+func Values[T any](s []*T) []T { return Map(s, func(x *T) T { return *x }) }
