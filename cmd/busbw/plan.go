@@ -17,11 +17,10 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
-	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
-	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
@@ -44,6 +43,8 @@ type planFlags struct {
 	format        string
 	output        string
 	command       string // this one, without its designs and --output
+	otherFlags    string // all arguments but --like, --op, --nodes and --output
+	hasSizes      bool   // a flag chooses them
 }
 
 func planCommand() *cobra.Command {
@@ -56,8 +57,10 @@ from the results of a smaller cluster (--like). Results can be combined with eit
 the latencies and bandwidths. busbw models what NCCL runs. With --engine native, it simulates its
 own schedules instead (docs/reference/predictions.md).
 
-Every prediction has a range and names its bottleneck. With --like, predictions beyond twice the
-measured scale are marked. --output writes ordinary results for busbw report and busbw compare.`,
+Every prediction has a range and names its bottleneck. --like extends one table of busbw report,
+and marks what was measured and what is beyond twice the measured scale. Without --nodes or sizes, it
+shows those of that table, and larger counts. --output writes ordinary results for
+busbw report and busbw compare.`,
 		Example: `  busbw plan --profile hgx-h100-ndr --nodes 16,64,512
   busbw plan --example > cluster.yaml             # a description with comments
   busbw plan cluster.yaml --sizes 2G --nodes 64,512 --format sheet > plan.csv
@@ -83,6 +86,10 @@ measured scale are marked. --output writes ordinary results for busbw report and
 				return !slices.Contains([]string{"profile", "network", "what-if", "output"}, name)
 			})
 			f.command = "busbw plan " + quoted
+			f.otherFlags = textfmt.Words(append(sliceutil.Map(files, textfmt.ShellQuote), givenFlags(cmd.Flags(), func(name string) bool {
+				return !slices.Contains([]string{"like", "op", "nodes", "output"}, name)
+			}))...)
+			f.hasSizes = slices.ContainsFunc([]string{"sizes", "minbytes", "maxbytes", "stepfactor", "stepbytes"}, cmd.Flags().Changed)
 			return f.predict(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), files)
 		},
 	}
@@ -97,12 +104,12 @@ measured scale are marked. --output writes ordinary results for busbw report and
 	fl.IntVarP(&f.series.factor, "stepfactor", "f", 8, "size multiplier; 1 uses -i instead")
 	fl.VarP(&f.series.stepBytes, "stepbytes", "i", "size increment, with -f 1")
 	fl.StringSliceVar(&f.series.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
-	fl.IntSliceVar(&f.nodes, "nodes", nil, "node counts (default: as in each description, or as measured)")
+	fl.IntSliceVar(&f.nodes, "nodes", nil, "node counts (default: as in each description, or as measured and beyond)")
 	fl.StringVar(&f.split, "split", "", "predict groups side by side, by a `rule` of busbw run such as \"MOD 8\" or \"DIV 8\"")
 	f.profile.add(fl, "hardware profile, instead of a description", "the data ports of a node")
 	fl.Lookup("profile").Usage = "hardware profile, a name (busbw profile list) or a file, instead of a description"
 	fl.Lookup("network").Usage = "the data ports of a node, with --like of a measured one: `PORTSxGBPS` such as 8x400 or 4x400-roce"
-	fl.StringSliceVar(&f.like, "like", nil, "results files, acceptances or nccl-tests logs to fit latencies and bandwidths to")
+	fl.StringSliceVar(&f.like, "like", nil, "results files, acceptances, nccl-tests logs or their directories, to fit the model to")
 	fl.StringVar(&f.whatIf, "what-if", "", "design to compare with: a description, or other ports for the first, such as 4x400")
 	fl.Var(&f.stepBytes, "step-bytes", "training step: bytes communicated, instead of sizes")
 	fl.IntVar(&f.buckets, "buckets", 1, "training step: number of collectives that the bytes are split into")
@@ -179,12 +186,20 @@ func readDescription(name string) (*plan.Cluster, error) {
 	return c, nil
 }
 
+// isForPeople reports whether no program reads the cases, so that the measurements may choose them.
+func (f *planFlags) isForPeople() bool {
+	formats := []string{fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.MarkdownFormat, fmtutil.HTMLFormat}
+	return f.output == "" && slices.Contains(formats, f.format)
+}
+
 // request turns the flags into a request, and reads the files that they name.
 func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, err error) {
 	q = &plan.Request{
 		Engine: f.engine, Algorithms: f.algos, Nodes: f.nodes, Curve: f.format == fmtutil.HTMLFormat, Step: f.step(), Progress: errs,
 		Command: f.command, Wanted: cmp.Or(f.whatIf, cmp.Or(files...), f.profile.network),
 	}
+	q.Extend = f.isForPeople()
+	q.AsMeasured = f.isForPeople() && !f.hasSizes
 	if q.Sizes, err = f.series.sizeList(); err != nil {
 		return nil, usageError{err}
 	}
@@ -222,7 +237,7 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 		}
 		q.Curve = true
 	}
-	if q.Like, err = readMeasurements(errs, f.like); err != nil {
+	if q.Like, q.LikeFiles, err = readMeasurements(errs, f.like); err != nil {
 		return nil, err
 	}
 	if f.profile.name == "" && f.profile.network != "" {
@@ -245,7 +260,7 @@ func (f *planFlags) withNetwork(q *plan.Request) (*plan.Cluster, error) {
 		return nil, usageError{fmt.Errorf("--network %w", err)}
 	}
 	if q.Cluster == nil {
-		c, err := plan.FromResults(q.Like, ports)
+		c, err := q.MeasuredCluster(ports)
 		return c, f.explain(err)
 	}
 	c, err := q.Cluster.WithNetwork(ports)
@@ -277,33 +292,6 @@ func hasResults(name string) bool {
 	return err == nil && len(file.Results) > 0
 }
 
-// readMeasurements reads the results of --like: files, logs and directories.
-func readMeasurements(errs io.Writer, names []string) (all []record.Result, err error) {
-	for _, name := range names {
-		load := imports.Load
-		if info, err := os.Stat(name); err == nil && info.IsDir() {
-			load = func(dir string) (imports.Loaded, error) { return inputs.Load([]string{dir}) }
-		}
-		file, err := load(name)
-		if err != nil {
-			warn(errs, file.Warnings)
-			return nil, err
-		}
-		if len(file.Results) == 0 {
-			return nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
-		}
-		warn(errs, file.Warnings)
-		if failure := file.Ends.Failure(file.Results); failure != "" {
-			warn(errs, []string{name + ": a job failed (see busbw report): " + textfmt.SanitizeText(failure)})
-		}
-		if gap := conclusion.PathGapsOf(file.Results).RDMA; gap != "" {
-			warn(errs, []string{name + " does not measure " + gap + ": what is fitted to it holds only for TCP"})
-		}
-		all = append(all, file.Results...)
-	}
-	return all, nil
-}
-
 func (f *planFlags) predict(ctx context.Context, out, errs io.Writer, files []string) error {
 	q, err := f.request(errs, files)
 	if err != nil {
@@ -314,6 +302,7 @@ func (f *planFlags) predict(ctx context.Context, out, errs io.Writer, files []st
 		if err != nil {
 			return f.explain(err)
 		}
+		defer f.writeAlternatives(errs, h.Alternatives)
 		return h.Write(out)
 	}
 	report, err := q.Run(ctx)
@@ -350,6 +339,7 @@ func (f *planFlags) show(out, errs io.Writer, report *plan.Report) error {
 			fmt.Fprintln(errs, "busbw:", textfmt.Printable(text))
 		}
 	}
+	f.writeAlternatives(errs, report.Alternatives)
 	if f.output == "" {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/cmd/busbw/clitest"
 	"busbw/reports/sliceutil"
 )
 
@@ -105,6 +106,30 @@ func TestNetworkSettlesAPlanFromTwoNodes(t *testing.T) {
 		asksForPorts := strings.Contains(messages, "--network")
 		if !sliceutil.All(c.inside, isInside) || slices.ContainsFunc(c.outside, isInside) || asksForPorts != (c.flags == "") {
 			t.Errorf("%q: %g to %g GB/s\n%s", c.flags, low, high, messages)
+		}
+	}
+}
+
+func TestPlanPrintsACommandForEachOtherTable(t *testing.T) {
+	dir := t.TempDir()
+	for name, microseconds := range map[string]int{"a,1": 50000, "b": 25000} {
+		var log strings.Builder
+		for rank := range 32 {
+			fmt.Fprintf(&log, "# Rank %d Pid 5 on n%d device %d [0x01] NVIDIA H100 80GB HBM3\n", rank, rank/8, rank%8)
+		}
+		fmt.Fprintf(&log, "n0:5:5 [0] NCCL INFO NCCL_MAX_CTAS set by environment to %d.\n", microseconds)
+		algbw := 4294967.296 / float64(microseconds)
+		half := fmt.Sprintf("%d %.2f %.2f 0", microseconds, algbw, algbw*31/16)
+		clitest.WriteFile(t, dir+"/"+name+".log", log.String()+"4294967296 1073741824 float sum -1 "+half+" "+half+"\n")
+	}
+	command := "busbw plan --nodes 8 --sizes 4G --like " + dir
+	for _, want := range []float64{50, 25} {
+		row, messages := plannedSheet(command)
+		if ms, _ := strconv.ParseFloat(row["time_ms"], 64); math.Abs(ms/want-1) > 0.15 {
+			t.Errorf("%s: %v, want about %g ms\n%s", command, row, want, messages)
+		}
+		if command = regexp.MustCompile(`busbw plan .*`).FindString(messages); (command == "") != (want == 25) {
+			t.Fatalf("after %g ms:\n%s", want, messages)
 		}
 	}
 }

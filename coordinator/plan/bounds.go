@@ -8,7 +8,6 @@ import (
 
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/coordinator/profile"
-	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -68,6 +67,7 @@ func (p *Prediction) slowTo(seconds float64) {
 
 // evidence is what measurements show about the links of their cluster.
 type evidence struct {
+	gpu    string // the measured model, if it is known
 	points []ncclPoint
 	pairs  pairTests
 	onNCCL bool
@@ -103,11 +103,10 @@ func (e evidence) rulesOut(c *Cluster, sharp bool) string {
 
 // checkLike refuses to fit a design to measurements that its links cannot reach: the fit would give it their speed.
 // It returns a warning if only SHARP explains them.
-func (q *Request) checkLike(engine string) (warning string, err error) {
-	e := evidence{pairs: pairTestsOf(q.Like), onNCCL: slices.ContainsFunc(q.Like, isNCCLCollective)}
-	e.points, _ = measuredPoints(q.Like, func(r record.Result) bool {
-		return isNCCLCollective(r) || engine == record.NativeEngine && !r.LinkTest()
-	})
+func (q *Request) checkLike(s *sample) (warning string, err error) {
+	e := evidence{pairs: pairTestsOf(s.results), onNCCL: slices.ContainsFunc(s.results, isNCCLCollective)}
+	e.points, _ = s.points()
+	e.gpu, _ = gpuName(s.results)
 	tooFast := func(c *Cluster, why string) string {
 		name := "the measured nodes"
 		if c.isDescribed() {
@@ -136,11 +135,10 @@ func (q *Request) checkLike(engine string) (warning string, err error) {
 // with the measured GPU and, if there is one, c's fabric, whose ports or twice as fast ones can explain the measurements.
 func (q *Request) describeAdvice(e evidence, c *Cluster, sharp bool) string {
 	command := q.Command + " --what-if " + textfmt.ShellQuote(cmp.Or(q.Wanted, c.network(), "design.yaml"))
-	gpu, _ := gpuName(q.Like)
 	for _, factor := range []float64{1, 2} {
 		flags := ""
 		for _, name := range profile.Names() {
-			m := builtinWithGPU(name, cmp.Or(gpu, c.GPU))
+			m := builtinWithGPU(name, cmp.Or(e.gpu, c.GPU))
 			if m == nil {
 				continue
 			}

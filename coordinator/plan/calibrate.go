@@ -12,6 +12,7 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/stats"
 )
 
@@ -79,13 +80,15 @@ var ErrNoMeasurements = errors.New("nothing to calibrate from")
 // Calibrate returns a machine whose paths are fitted to results. layout describes the cluster to predict for; if it
 // is nil, the measured one is used.
 func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
-	return calibrate(results, layout, layout)
+	return calibrate(newSample(results, record.NativeEngine, nil), layout, layout)
 }
 
 // calibrate is Calibrate for a layout that may be another than described, the description of the measured cluster.
-func calibrate(results []record.Result, layout, described *Cluster) (*Machine, error) {
+func calibrate(s *sample, layout, described *Cluster) (*Machine, error) {
 	m := &Measured{minBytes: map[string]int64{}, maxBytes: map[string]int64{}, errorFactors: map[string]Range{}, times: map[caseKey]Range{}}
-	timed, perNode := m.collect(results)
+	m.Skipped = slices.Clone(s.skipped)
+	results := s.results
+	timed, perNode := m.collect(s.cells)
 	pairs := pairTestsOf(results)
 	if len(timed) == 0 {
 		perNode = max(1, pairs.rails)
@@ -133,13 +136,11 @@ func calibrate(results []record.Result, layout, described *Cluster) (*Machine, e
 }
 
 // collect returns the usable measurements and the most ranks that a node had, and records what they cover.
-func (m *Measured) collect(results []record.Result) (timed []timedPoint, perNode int) {
+func (m *Measured) collect(cells []*scaling.Cell) (timed []timedPoint, perNode int) {
 	perNode = 1
 	var noise []float64
-	for _, f := range record.Measurements(typicalGroups(results)) {
-		if f.Scope == record.PairScope || f.Scope == record.DeviceScope {
-			continue
-		}
+	for _, c := range cells {
+		f := c.Measurement
 		path, p, err := pointOf(&f)
 		if err != nil {
 			m.skip(err.Error())
@@ -322,15 +323,10 @@ func (m *Measured) skip(why string) {
 	}
 }
 
-const variantsSkipped = "results of a split, or measured with -G, -u, -y or -a"
-
 // pointOf converts a measurement to a point of the path "intra", "cross", or "global" for both.
 func pointOf(f *record.Measurement) (path string, p point, err error) {
-	if !f.Timed || f.HasWrongData() || f.IsPrediction() || f.Stats.Median <= 0 {
-		return "", p, errors.New("results that failed, have wrong data or no times, or are predictions")
-	}
-	if f.Variant() != "" {
-		return "", p, errors.New(variantsSkipped)
+	if f.Stats.Median <= 0 {
+		return "", p, errors.New(faultsSkipped)
 	}
 	if p.op, err = collectives.ParseOp(f.Op); err != nil {
 		return "", p, err
@@ -343,8 +339,8 @@ func pointOf(f *record.Measurement) (path string, p point, err error) {
 		return "", p, err
 	}
 	const maxRanks = 1024
-	if f.Ranks < 2 || f.Ranks > maxRanks || f.Bytes < 1 {
-		return "", p, fmt.Errorf("results of 0 B, of one rank or of more than %d", maxRanks)
+	if f.Ranks > maxRanks {
+		return "", p, fmt.Errorf("results of more than %d ranks", maxRanks)
 	}
 	if path, err = pathOf(f); err != nil {
 		return "", p, err

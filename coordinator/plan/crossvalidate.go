@@ -10,13 +10,14 @@ import (
 
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
 
-// Holdout is the result of CrossValidate.
+// Holdout is the result of Request.Check.
 type Holdout struct {
 	Fitted, Predicted int
 	How               string    // which results were fitted
@@ -24,6 +25,8 @@ type Holdout struct {
 	Inside            int       // number of measured times within the predicted range
 	Uncertainty       []float64 // relative half-width of each measured median's confidence interval
 	ErrorsByScope     map[string][]float64
+	Table             string // the title of the fitted table, if there are Alternatives
+	Alternatives      []Alternative
 }
 
 // add counts the prediction of a measured time in seconds.
@@ -42,17 +45,22 @@ func (q *Request) Check() (Holdout, error) {
 	if err != nil {
 		return Holdout{}, err
 	}
+	s := newSample(q.Like, engine, q.Ops)
+	var h Holdout
 	if engine == record.NCCLEngine {
-		return crossValidateNCCL(q.Like, q.Cluster)
+		h, err = crossValidateNCCL(s, q.Cluster)
+	} else {
+		h, err = crossValidate(s)
 	}
-	return CrossValidate(q.Like)
+	h.Table, h.Alternatives = q.alternatives(s, engine)
+	return h, err
 }
 
 // crossValidateNCCL predicts the largest number of nodes from the smaller ones. Without two numbers above one, it
 // predicts every other size.
-func crossValidateNCCL(results []record.Result, layout *Cluster) (Holdout, error) {
+func crossValidateNCCL(s *sample, layout *Cluster) (Holdout, error) {
 	h := Holdout{How: "every other size", ErrorsByScope: map[string][]float64{}}
-	all, err := fitNCCL(results, layout)
+	all, err := fitNCCL(s, layout)
 	if err != nil {
 		return h, err
 	}
@@ -68,7 +76,7 @@ func crossValidateNCCL(results []record.Result, layout *Cluster) (Holdout, error
 	}
 	part := &ncclFit{points: slices.DeleteFunc(slices.Clone(all.points), held), rackGPUs: all.rackGPUs}
 	h.Fitted = len(part.points)
-	if err := part.fit(results, layout); err != nil {
+	if err := part.fit(s.results, layout); err != nil {
 		return h, err
 	}
 	for _, m := range all.points {
@@ -88,21 +96,23 @@ func crossValidateNCCL(results []record.Result, layout *Cluster) (Holdout, error
 	return h, nil
 }
 
-// CrossValidate fits every other size and rank count, including the first and last, and predicts the remaining
+// crossValidate fits every other size and rank count, including the first and last, and predicts the remaining
 // results.
-func CrossValidate(results []record.Result) (Holdout, error) {
+func crossValidate(s *sample) (Holdout, error) {
 	h := Holdout{How: "every other size and rank count", ErrorsByScope: map[string][]float64{}}
 	sizes, ranks := map[int64]bool{}, map[int]bool{}
 	var figures []timedPoint
-	for _, f := range record.Measurements(results) {
+	for _, c := range s.cells {
+		f := c.Measurement
 		if path, p, err := pointOf(&f); err == nil {
 			sizes[f.RequestedBytes()], ranks[f.Ranks] = true, true
 			figures = append(figures, timedPoint{&f, path, p})
 		}
 	}
 	fitSize, fitRanks := everyOther(sizes), everyOther(ranks)
-	fit := sliceutil.Filter(results, func(r record.Result) bool { return fitSize[r.RequestedBytes()] && fitRanks[r.Ranks] })
-	m, err := Calibrate(fit, nil)
+	part := *s
+	part.cells = sliceutil.Filter(s.cells, func(c *scaling.Cell) bool { return fitSize[c.RequestedBytes()] && fitRanks[c.Ranks] })
+	m, err := calibrate(&part, nil, nil)
 	if err != nil {
 		return h, err
 	}
@@ -139,6 +149,9 @@ func everyOther[T cmp.Ordered](all map[T]bool) map[T]bool {
 
 // Write prints the prediction errors.
 func (h Holdout) Write(w io.Writer) error {
+	if h.Table != "" {
+		fmt.Fprintln(w, "table:", h.Table)
+	}
 	if h.Predicted == 0 {
 		_, err := fmt.Fprintf(w, "%d results were fitted and none is left to predict: measure more sizes or numbers of ranks\n", h.Fitted)
 		return err

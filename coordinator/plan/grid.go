@@ -121,7 +121,7 @@ func (s *Series) title() string {
 	return caseName(s.Op, s.Algorithm)
 }
 
-// series writes the grid of the predictions, and below it that of their ranges.
+// series writes the grid of the predictions, and below it the ranges of the counts that were not wholly measured.
 func (w *printer) series(s *Series) {
 	unit := render.GridUnit(sizesOf(s.Predictions))
 	switch w.metric {
@@ -131,18 +131,27 @@ func (w *printer) series(s *Series) {
 		unit = "busbw in GB/s"
 	}
 	w.line(s.title() + ": " + unit)
-	g := newGrid(s.Predictions, func(i int) string {
+	w.grid(newGrid(s.Predictions, func(i int) string {
 		p := &s.Predictions[i]
+		text := rateText(p.busbw(p.Seconds))
 		if w.metric.showsTime(p) {
-			return render.ShortTimes(p.Seconds) + cmp.Or(p.extrapolationMark(), " ")
+			text = render.ShortTimes(p.Seconds)
 		}
-		return rateText(p.busbw(p.Seconds)) + cmp.Or(p.extrapolationMark(), " ")
-	})
-	w.grid(g)
+		return p.marked(text, " ")
+	}))
+	predicted := slices.Concat(sliceutil.Filter(columnsOf(s.Predictions), func(column []Prediction) bool {
+		return slices.ContainsFunc(column, func(p Prediction) bool { return p.cell == nil })
+	})...)
+	if len(predicted) == 0 {
+		return
+	}
 	w.WriteByte('\n')
 	w.line("range")
-	g = newGrid(s.Predictions, func(i int) string {
-		p := &s.Predictions[i]
+	g := newGrid(predicted, func(i int) string {
+		p := &predicted[i]
+		if p.cell != nil {
+			return "measured "
+		}
 		if w.metric.showsTime(p) {
 			return render.ShortTimes(p.Low, p.High) + " "
 		}
@@ -164,7 +173,21 @@ func (w *printer) explain(s *Series) {
 		facts = append(facts, record.ModelFact{Label: "algorithms", Text: strings.Join(names, ", ")})
 	}
 	const maxNotes = 4
-	w.facts(append(facts, caveatsOf(s.Predictions, maxNotes)...))
+	w.facts(slices.Concat(facts, measuredFacts(s.Predictions), caveatsOf(s.Predictions, maxNotes)))
+}
+
+// measuredFacts explains the marks of the cases that were measured.
+func measuredFacts(predictions []Prediction) []record.ModelFact {
+	var valid []*scaling.Cell
+	for _, p := range predictions {
+		if p.cell != nil && p.cell.Valid() {
+			valid = append(valid, p.cell)
+		}
+	}
+	if valid == nil {
+		return nil
+	}
+	return append([]record.ModelFact{{Label: measuredMark, Text: "measured, as busbw report shows it"}}, render.MarkMeanings(valid)...)
 }
 
 // caveatsOf returns the distinct ways in which predictions go beyond the measurements, and their notes.
@@ -280,7 +303,7 @@ func (w *printer) stepTable(t *Step, s *Series) {
 		seconds := step.Seconds()
 		g.Rows = append(g.Rows, []string{
 			strconv.Itoa(p.Nodes), strconv.Itoa(p.Ranks),
-			textfmt.Time(p.Seconds*float64(t.Buckets)) + cmp.Or(p.extrapolationMark(), " "),
+			textfmt.Time(p.Seconds*float64(t.Buckets)) + cmp.Or(p.mark(), " "),
 			textfmt.Time(step.Exposed.Likely), textfmt.Time(seconds.Likely), render.ShortTimes(seconds.Low, seconds.High),
 			textfmt.Percent(step.ExposedShare()),
 		})

@@ -83,6 +83,9 @@ func typicalGroups(results []record.Result) []record.Result {
 		switch {
 		case len(r.Blocks) > 0 && r.Scope != record.CrossScope && len(r.Blocks[0]) > 0:
 			r.Scope, r.Nodes = record.GlobalScope, len(r.Blocks[0])
+		case len(r.Blocks) > 0 && r.Scope == record.CrossScope:
+			r.Nodes, r.Groups, r.Blocks = len(r.Blocks[0]), groupsPerNode(r), nil
+			continue
 		case r.Scope != record.IntraScope || r.Verb != record.AcceptVerb:
 			continue
 		}

@@ -11,8 +11,8 @@ import (
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
-	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -40,7 +40,7 @@ type ncclFit struct {
 	rackGPUs    int    // of the NVLink domain, if only the measured rates show that it spans nodes
 }
 
-// ncclPoint is a case that NCCL ran. Its time is the median of all results for it, in place or not.
+// ncclPoint is a case that NCCL ran. Its time is that of a cell.
 type ncclPoint struct {
 	record.ModelPoint
 	op       collectives.Op
@@ -53,69 +53,59 @@ func isNCCLCollective(r record.Result) bool {
 	return (r.OnNCCL() || r.Engine == record.RCCLEngine) && r.Scope != record.PairScope && r.Scope != record.DeviceScope
 }
 
-// measuredPoints returns the usable results that keep accepts, sorted by operation, nodes, ranks and size, and why others are not.
-func measuredPoints(results []record.Result, keep func(record.Result) bool) (points []ncclPoint, skipped []string) {
-	results = slices.DeleteFunc(typicalGroups(results), func(r record.Result) bool { return !keep(r) })
-	for _, f := range record.Measurements(results) {
-		op, err := collectives.ParseOp(f.Op)
-		nodes, groups := f.Nodes, 1
-		switch f.Scope {
+// points returns the cells that a model of NCCL can use, sorted by operation, nodes, ranks and size, and why others are not used.
+func (s *sample) points() (points []ncclPoint, skipped []string) {
+	skipped = slices.Clone(s.skipped)
+	for _, c := range s.cells {
+		op, err := collectives.ParseOp(c.Op)
+		nodes, groups := c.Nodes, 1
+		switch c.Scope {
 		case record.IntraScope:
 			nodes = 1
 		case record.CrossScope:
-			nodes, groups = f.Ranks, groupsPerNode(&f.Result)
+			nodes, groups = c.Ranks, groupsPerNode(&c.Result)
 		}
-		why := ""
-		switch {
-		case !f.Timed || f.HasWrongData() || f.IsPrediction() || f.Stats.Median <= 0:
-			why = "results that failed or have wrong data"
-		case err != nil:
-			why = "results of unknown operations"
-		case f.Variant() != "":
-			why = variantsSkipped
-		case f.Scope == "" || nodes < 1:
-			why = "logs that do not list all ranks with their hosts"
-		case f.Ranks < 2 || f.Bytes < 1 || f.Ranks%nodes != 0:
-			why = "results of 0 B, of one rank, or of nodes with different numbers of ranks"
+		switch t := c.Stats.Median; {
+		case err != nil || t <= 0:
+			skipped = textfmt.AppendUnique(skipped, faultsSkipped)
+		case c.Scope == "" || nodes < 1:
+			skipped = textfmt.AppendUnique(skipped, "logs that do not list all ranks with their hosts")
+		case c.Ranks%nodes != 0:
+			skipped = textfmt.AppendUnique(skipped, "results of nodes with different numbers of ranks")
+		default:
+			points = append(points, ncclPoint{
+				ModelPoint: record.ModelPoint{Nodes: nodes, Ranks: c.Ranks, Bytes: c.Size, Seconds: t},
+				op:         op, groups: groups, extremes: extremesOf(c),
+			})
 		}
-		if why != "" {
-			skipped = textfmt.AppendUnique(skipped, why)
-			continue
-		}
-		t, spread := f.Stats.Median, 1+uncertainty(&f)
-		points = append(points, ncclPoint{
-			ModelPoint: record.ModelPoint{Nodes: nodes, Ranks: f.Ranks, Bytes: f.NominalBytes(), Seconds: t},
-			op:         op, groups: groups, extremes: Range{Low: t / spread, High: t * spread},
-		})
 	}
-	return mergePoints(points), skipped
+	return thinSizes(points), skipped
 }
 
-// mergePoints sorts points and merges those of a case. Sizes within 10 % are one case, which bounds the time of a fit.
-func mergePoints(points []ncclPoint) (merged []ncclPoint) {
-	slices.SortFunc(points, func(a, b ncclPoint) int { return cmp.Or(compareRuns(&a, &b), cmp.Compare(a.Bytes, b.Bytes)) })
-	for len(points) > 0 {
-		p := points[0]
-		var times []float64
-		for ; len(points) > 0 && compareRuns(&p, &points[0]) == 0 && points[0].Bytes-p.Bytes <= p.Bytes/10; points = points[1:] {
-			if q := &points[0]; q.Bytes == p.Bytes {
-				times = append(times, q.Seconds)
-				p.extremes = Range{Low: min(p.extremes.Low, q.extremes.Low), High: max(p.extremes.High, q.extremes.High)}
-			}
-		}
-		p.Seconds = stats.Median(times)
-		merged = append(merged, p)
+// extremesOf returns the seconds of a cell's fastest and slowest repeat, or the confidence interval of its only one.
+func extremesOf(c *scaling.Cell) Range {
+	if c.Launches > 1 {
+		return Range{Low: c.Fastest, High: c.Slowest}
 	}
-	return merged
+	spread := 1 + uncertainty(&c.Measurement)
+	return Range{Low: c.Stats.Median / spread, High: c.Stats.Median * spread}
+}
+
+// thinSizes sorts points, and keeps the first of those whose sizes are within 10 %. That bounds the time of a fit.
+func thinSizes(points []ncclPoint) []ncclPoint {
+	slices.SortStableFunc(points, func(a, b ncclPoint) int { return cmp.Or(compareRuns(&a, &b), cmp.Compare(a.Bytes, b.Bytes)) })
+	near := sliceutil.Runs(points, func(a, b ncclPoint) bool { return compareRuns(&a, &b) == 0 && b.Bytes-a.Bytes <= a.Bytes/10 })
+	return sliceutil.Map(near, func(all []ncclPoint) ncclPoint { return all[0] })
 }
 
 func compareRuns(a, b *ncclPoint) int {
 	return cmp.Or(cmp.Compare(a.op, b.op), cmp.Compare(a.Nodes, b.Nodes), cmp.Compare(a.Ranks, b.Ranks))
 }
 
-// fitNCCL fits the model to results. layout describes the cluster to predict for; if it is nil, the measured one is used.
-func fitNCCL(results []record.Result, layout *Cluster) (*ncclFit, error) {
-	points, skipped := measuredPoints(results, isNCCLCollective)
+// fitNCCL fits the model to a sample. layout describes the cluster to predict for; if it is nil, the measured one is used.
+func fitNCCL(s *sample, layout *Cluster) (*ncclFit, error) {
+	results := s.results
+	points, skipped := s.points()
 	if len(points) == 0 && !pairTestsOf(results).gbps.isSet() {
 		return nil, fmt.Errorf("%w: no valid, timed result of NCCL, and no pair test%s",
 			ErrNoMeasurements, strings.Join(append([]string{""}, skipped...), "; skipped: "))
@@ -142,10 +132,19 @@ func (f *ncclFit) measuredNodes(results []record.Result) Cluster {
 	return measured
 }
 
-// FromResults describes the nodes that results were measured on, with the given ports.
-func FromResults(results []record.Result, ports record.Network) (*Cluster, error) {
+// MeasuredCluster describes the nodes on which the extended table of q.Like was measured, with the given ports.
+func (q *Request) MeasuredCluster(ports record.Network) (*Cluster, error) {
+	engine, err := q.engine()
+	if err != nil {
+		return nil, err
+	}
+	s := newSample(q.Like, engine, q.Ops)
+	if len(s.tables) == 0 { // the collectives of another engine still show the nodes
+		s = newSample(q.Like, record.NativeEngine, q.Ops)
+	}
 	var f ncclFit
-	f.points, _ = measuredPoints(results, func(r record.Result) bool { return !r.LinkTest() && r.Scope != record.PairScope })
+	f.points, _ = s.points()
+	results := s.results
 	measured := f.measuredNodes(results)
 	for _, p := range f.points {
 		measured.GPUs = max(measured.GPUs, p.groups) // the ports are those of all groups

@@ -75,7 +75,7 @@ func alpsResults(counts ...int) (all []record.Result) {
 
 func mustFitNCCL(t *testing.T, results []record.Result, layout *Cluster) *ncclFit {
 	t.Helper()
-	f, err := fitNCCL(results, layout)
+	f, err := fitNCCL(newSample(results, record.NCCLEngine, nil), layout)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestLikeAlps(t *testing.T) {
 func TestLikeTwoNodes(t *testing.T) {
 	for _, counts := range [][]int{{2}, {1, 2}, {2, 4}} {
 		f := mustFitNCCL(t, alpsResults(counts...), nil)
-		stated, err := FromResults(alpsResults(counts...), record.Network{Ports: 4, Gbps: 200})
+		stated, err := (&Request{Like: alpsResults(counts...)}).MeasuredCluster(record.Network{Ports: 4, Gbps: 200})
 		if err != nil {
 			t.Fatal(err)
 		}

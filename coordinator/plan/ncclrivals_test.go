@@ -60,7 +60,7 @@ func (h hiddenCluster) logs(op collectives.Op, counts ...int) (all []record.Resu
 
 func (h hiddenCluster) withPorts(t *testing.T, logs []record.Result) *Cluster {
 	t.Helper()
-	c, err := FromResults(logs, h.ports)
+	c, err := (&Request{Like: logs}).MeasuredCluster(h.ports)
 	if err != nil {
 		t.Fatal(err)
 	}

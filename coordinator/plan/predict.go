@@ -8,6 +8,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 )
 
 // Prediction is the predicted time of one operation, size and number of nodes.
@@ -24,6 +25,9 @@ type Prediction struct {
 	OpenRate     bool    // it needs a bandwidth that the measurements do not determine, so it has no Terms
 	Extrapolated []string
 	Note         string // optional footnote
+
+	cell     *scaling.Cell // nil unless the case was measured; Seconds is its time, if that is valid
+	modelled float64       // with a cell, the seconds of the model
 }
 
 // Term is a component of the time. Share is the fraction of the time that would vanish if it were free.

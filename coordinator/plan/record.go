@@ -65,6 +65,9 @@ func (r *Report) Records(o Origin) []record.Result {
 				result.Config = map[string]string{record.ClusterName: d.Name}
 				result.Model = &record.Model{Engine: d.Engine, Algorithm: s.Algorithm, Extrapolated: p.Extrapolated, Note: p.Note}
 				m := result.Model
+				if p.cell != nil {
+					m.Cell = string(render.BasisOf(p.cell))
+				}
 				if len(p.Terms) > 0 {
 					m.Bottleneck, m.BottleneckShare = p.Terms[0].Name, p.Terms[0].Share
 				}

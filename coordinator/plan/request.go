@@ -24,6 +24,8 @@ type Request struct {
 	Cluster *Cluster
 	WhatIf  *Cluster        // a second design to compare with; may be nil
 	Like    []record.Result // measurements to fit the model to
+	// LikeFiles has the file of each result of Like, for Report.Alternatives. It may be nil.
+	LikeFiles []string
 	// Engine is record.NCCLEngine or record.NativeEngine. If it is empty, it is native for a named algorithm or for
 	// measurements without NCCL, and otherwise NCCL.
 	Engine     string
@@ -31,7 +33,9 @@ type Request struct {
 	Algorithms []string // record.BestAlgorithm, or schedules of the native engine
 	Nodes      []int    // nil: those of each design, or the measured counts
 	Curve      bool     // without Nodes, also predict the powers of two below the design's nodes
+	Extend     bool     // without Nodes, show all measured counts, and larger ones
 	Sizes      []int64
+	AsMeasured bool             // the sizes of Like replace Sizes, if it has collectives
 	Split      record.SplitRule // cuts each job into groups that run side by side
 	Step       *Step            // replaces Sizes; may be nil
 	Progress   io.Writer        // shows a progress bar if it is a terminal; may be nil
@@ -48,7 +52,9 @@ type Report struct {
 	Step     *Step
 	Warnings []string
 
-	measured []*scaling.Table // of Request.Like
+	Alternatives []Alternative
+
+	sample *sample // of Request.Like
 }
 
 // Design is a cluster and its predictions.
@@ -58,6 +64,7 @@ type Design struct {
 	Series []Series
 
 	machine   *Machine
+	sample    *sample
 	like      *ncclFit          // nil unless the NCCL model was fitted to measurements
 	links     *ncclmodel.System // bounds the second design, whatever was measured; nil for the first, or without measurements
 	ports     *ncclmodel.System // bounds a fit of the native engine; nil without one, or without stated ports
@@ -83,7 +90,8 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 	if engine == record.NativeEngine && q.Split != (record.SplitRule{}) {
 		return r, fmt.Errorf("%w: --split is for --engine nccl", ErrRequest)
 	}
-	onlySHARP, err := q.checkLike(engine)
+	r.sample = newSample(q.Like, engine, q.Ops)
+	onlySHARP, err := q.checkLike(r.sample)
 	if err != nil {
 		return r, err
 	}
@@ -92,7 +100,7 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 		clusters = append(clusters, q.WhatIf)
 	}
 	for _, c := range clusters {
-		d, err := q.newDesign(engine, c, r.Designs)
+		d, err := q.newDesign(engine, r.sample, c, r.Designs)
 		if err != nil {
 			return &Report{}, err
 		}
@@ -103,7 +111,7 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 		if q.Step != nil && q.Step.Overlap > 0 && q.Step.Buckets == 1 {
 			r.warn(d, "one bucket cannot overlap the computation that produces it: give the number of buckets with --buckets")
 		}
-		if onLoopback(q.Like) {
+		if onLoopback(r.sample.results) {
 			r.warn(d, loopbackWarning)
 		}
 		if isRefitted := d.links != nil && (d.like == nil || d.like.original == nil); isRefitted {
@@ -117,8 +125,10 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 			}
 		}
 	}
-	r.measured = measuredTables(q.Like, engine)
-	r.warnOfPooling(r.Designs[0])
+	var title string
+	if title, r.Alternatives = q.alternatives(r.sample, engine); title != "" {
+		r.warn(r.Designs[0], "the measurements differ in hardware, settings or placement; this plan extends only "+title)
+	}
 	if onlySHARP != "" {
 		r.warn(r.Designs[0], onlySHARP)
 		if q.WhatIf != nil && !q.WhatIf.SHARP.Yes {
@@ -128,7 +138,11 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 	if len(r.Designs) == 2 && r.Designs[0].Name == r.Designs[1].Name {
 		r.Designs[1].Name += " (what if)"
 	}
-	return r, r.predict(ctx, cmp.Or(q.Progress, io.Discard))
+	err = r.predict(ctx, cmp.Or(q.Progress, io.Discard))
+	for _, s := range sliceutil.Pointers(r.Designs[0].Series) { // the second design was never built
+		r.sample.setMeasured(s, engine)
+	}
+	return r, err
 }
 
 // engine returns the engine whose collectives are predicted.
@@ -147,9 +161,9 @@ func (q *Request) engine() (string, error) {
 	return record.NCCLEngine, nil
 }
 
-// newDesign returns the model of a cluster, fitted to q.Like if there is any. c may then be nil.
-func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Design, error) {
-	d, results := &Design{Engine: engine, network: c.network()}, q.Like
+// newDesign returns the model of a cluster, fitted to the sample of q.Like if there is any. c may then be nil.
+func (q *Request) newDesign(engine string, s *sample, c *Cluster, earlier []*Design) (*Design, error) {
+	d, results := &Design{Engine: engine, network: c.network(), sample: s}, q.Like
 	var err error
 	whatIf := len(earlier) > 0
 	switch {
@@ -159,11 +173,11 @@ func (q *Request) newDesign(engine string, c *Cluster, earlier []*Design) (*Desi
 		d.like = earlier[0].like.appliedTo(*c, q.Cluster)
 		d.machine = d.like.machine
 	case engine == record.NCCLEngine:
-		if d.like, err = fitNCCL(results, c); err == nil {
+		if d.like, err = fitNCCL(s, c); err == nil {
 			d.machine = d.like.machine
 		}
 	default:
-		d.machine, err = calibrate(results, c, q.Cluster)
+		d.machine, err = calibrate(s, c, q.Cluster)
 		d.ports = c.portRates()
 	}
 	if err != nil {
@@ -221,6 +235,9 @@ func (q *Request) cases(d *Design) ([]Series, error) {
 	}
 	var all []Series
 	for _, op := range sliceutil.Distinct(q.Ops) {
+		if measured := d.sample.sizesOf(op); q.AsMeasured && q.Step == nil && measured != nil {
+			sizes = measured
+		}
 		for _, name := range sliceutil.Distinct(q.Algorithms) {
 			s := Series{Op: op, Algorithm: name}
 			if name != record.BestAlgorithm {
@@ -246,10 +263,14 @@ func (q *Request) nodeCounts(d *Design) []int {
 	}
 	m := d.machine
 	var counts []int
-	if !q.Cluster.isDescribed() && q.WhatIf == nil {
-		counts = q.measuredCounts(d)
+	extends := q.Extend && len(q.Like) > 0 && q.WhatIf == nil
+	switch {
+	case extends:
+		counts = q.extendedCounts(d)
+	case !q.Cluster.isDescribed() && q.WhatIf == nil:
+		counts = append(q.measuredCounts(d), d.countsOf(slices.Concat(d.sample.tables, d.sample.others), (*scaling.Cell).Valid)...)
 	}
-	if q.Curve && q.WhatIf == nil {
+	if q.Curve && q.WhatIf == nil && (!extends || q.Cluster.isDescribed()) {
 		domain := m.domainNodes()
 		for nodes := 2; nodes < min(domain, m.Nodes); nodes *= 2 {
 			counts = append(counts, nodes)
@@ -263,6 +284,42 @@ func (q *Request) nodeCounts(d *Design) []int {
 	return slices.Compact(counts)
 }
 
+// extendedCounts returns the counts of the extended tables. Unless a description has more nodes, it adds twice and four times the
+// largest, if the model can predict those.
+func (q *Request) extendedCounts(d *Design) []int {
+	counts := d.countsOf(d.sample.tables, func(*scaling.Cell) bool { return true })
+	if len(counts) == 0 {
+		counts = q.measuredCounts(d)
+	}
+	largest := slices.Max(append(counts, 1))
+	if !q.Cluster.isDescribed() {
+		largest = max(largest, d.machine.Nodes)
+	}
+	if d.machine.Nodes <= largest {
+		counts = append(counts, 2*largest, 4*largest)
+	}
+	return sliceutil.Filter(counts, d.canPredict)
+}
+
+// countsOf returns the numbers of the design's nodes on which a test of all ranks has a cell that keep accepts.
+func (d *Design) countsOf(tables []*scaling.Table, keep func(*scaling.Cell) bool) (counts []int) {
+	for _, t := range ofEngine(tables, d.Engine) {
+		for _, c := range t.Cells {
+			if t.Whole && c.Ranks == c.Nodes*d.machine.GPUs && keep(c) {
+				counts = append(counts, c.Nodes)
+			}
+		}
+	}
+	return sliceutil.Filter(sliceutil.Distinct(counts), d.canPredict)
+}
+
+// canPredict reports whether a fitted design knows the links between so many nodes.
+func (d *Design) canPredict(nodes int) bool {
+	m := d.machine
+	knowsNetwork := m.Measured != nil && m.Measured.Nodes > 1 || d.like != nil && !d.like.noNetwork
+	return m.CheckNodes(nodes) == nil && (knowsNetwork || nodes*m.GPUs <= m.NVLink.Domain)
+}
+
 // measuredCounts returns the numbers of nodes of the cases that a design was fitted to. A run on several nodes also
 // measures each node alone, which does not count as a run on one node.
 func (q *Request) measuredCounts(d *Design) (counts []int) {
@@ -273,7 +330,7 @@ func (q *Request) measuredCounts(d *Design) (counts []int) {
 			counts = append(counts, k.nodes)
 		}
 	}
-	ranAlone := slices.ContainsFunc(q.Like, func(r record.Result) bool { return r.Nodes == 1 && r.Scope != record.DeviceScope })
+	ranAlone := slices.ContainsFunc(d.sample.results, func(r record.Result) bool { return r.Nodes == 1 && r.Scope != record.DeviceScope })
 	return slices.DeleteFunc(counts, func(nodes int) bool { return nodes < 1 || nodes == 1 && !ranAlone })
 }
 
@@ -395,6 +452,11 @@ func (r *Report) baseline(series, i int) *Prediction {
 // ratio returns the time of b divided by that of a; for a training step, that of the whole step. Uncertain values are
 // assumed to be equal in both designs, so best is compared with best and worst with worst.
 func (r *Report) ratio(a, b *Prediction) record.Estimate {
+	if a.cell != nil { // b has only the model's time
+		modelled := *a
+		modelled.Seconds = a.modelled
+		a = &modelled
+	}
 	x, y := r.seconds(a), r.seconds(b)
 	noGain := r.seconds(r.Designs[1].withoutSHARP(*b)).Likely / r.seconds(r.Designs[0].withoutSHARP(*a)).Likely
 	all := []float64{y.Likely / x.Likely, y.Low / x.Low, y.High / x.High, noGain}

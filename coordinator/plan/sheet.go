@@ -9,37 +9,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
-
-// measuredTables returns the tests of all ranks that ran on an engine. They do not pass through the fit, which pools
-// settings and drops wrong data.
-func measuredTables(results []record.Result, engine string) []*scaling.Table {
-	results = typicalGroups(results)
-	for i := range results {
-		if r := &results[i]; r.Scope == record.IntraScope && r.Groups == r.Nodes {
-			r.Nodes, r.Groups = 1, 1
-		}
-	}
-	results = sliceutil.Filter(results, func(r record.Result) bool {
-		return r.Engine == engine || engine == record.NCCLEngine && isNCCLCollective(r)
-	})
-	return sliceutil.Filter(scaling.Tables(results), func(t *scaling.Table) bool { return t.Whole && t.Cells[0].Variant() == "" })
-}
-
-// warnOfPooling warns if the model of NCCL is fitted to different tests of an operation, as if they were one.
-func (r *Report) warnOfPooling(d *Design) {
-	for _, s := range d.Series {
-		tests := sliceutil.Filter(r.measured, func(t *scaling.Table) bool { return t.Op == s.Op.String() })
-		if d.like != nil && len(tests) > 1 {
-			names := sliceutil.Map(tests, func(t *scaling.Table) string { return "(" + t.Title + ")" })
-			r.warn(d, "the predictions mix different tests; give --like only one of "+textfmt.List(names, 2))
-			return
-		}
-	}
-}
 
 // writeSheet writes a narrow CSV with a row for each case. A case that was measured has a row for each different test instead.
 func (r *Report) writeSheet(w io.Writer) error {
@@ -49,11 +19,12 @@ func (r *Report) writeSheet(w io.Writer) error {
 	}
 	for design, d := range r.Designs {
 		for _, s := range d.Series {
-			measured := r.measuredRows(&s)
+			extended := cellsOf(ofEngine(r.sample.tables, d.Engine), &s)
+			others := cellsOf(ofEngine(r.sample.others, d.Engine), &s)
 			for _, p := range s.Predictions {
-				rows := measured[p.place()]
-				if rows == nil || p.Split != nil || design > 0 { // the second design was never built
-					rows = []render.SheetRow{p.sheetRow()}
+				rows := []render.SheetRow{p.sheetRow()}
+				if p.Split == nil && design == 0 { // the second design was never built
+					rows = r.sheetRows(&p, extended[p.place()], others[p.place()])
 				}
 				for _, row := range rows {
 					row.Cluster = strings.TrimSuffix(d.Name+": "+row.Cluster, ": ")
@@ -66,15 +37,21 @@ func (r *Report) writeSheet(w io.Writer) error {
 	return csv.NewWriter(w).WriteAll(lines)
 }
 
-// measuredRows returns the rows of the measurements that a series could have predicted.
-func (r *Report) measuredRows(s *Series) map[scaling.Place][]render.SheetRow {
-	rows := map[scaling.Place][]render.SheetRow{}
-	for _, t := range r.measured {
-		for _, c := range t.Cells {
-			if t.Op == s.Op.String() && (s.Algorithm == record.BestAlgorithm || s.Algorithm == c.Algorithm) {
-				rows[c.Place] = append(rows[c.Place], render.NewSheetRow(t, c))
-			}
+// sheetRows returns the rows of a case: its cells in the extended tables or else its prediction, and its cells in other tables.
+func (r *Report) sheetRows(p *Prediction, extended, others []tableCell) (rows []render.SheetRow) {
+	if extended == nil {
+		rows = append(rows, p.sheetRow())
+		if len(r.Alternatives) > 0 {
+			rows[0].Cluster = r.sample.tables[0].Difference
 		}
+	}
+	for _, c := range slices.Concat(extended, others) {
+		row := render.NewSheetRow(c.table, c.Cell)
+		if len(r.Alternatives) == 0 && len(extended) == 1 { // it differs only from other scopes
+			row.Cluster = ""
+		}
+		row.Place = p.place()
+		rows = append(rows, row)
 	}
 	return rows
 }

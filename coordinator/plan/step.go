@@ -68,7 +68,7 @@ func (t Step) writeTable(w io.Writer, s *Series) error {
 		step := func(c float64) float64 { return t.Compute.Seconds() + t.Exposed(c) }
 		share := func(c float64) float64 { return t.Exposed(c) / step(c) }
 		rows = append(rows, []string{fmt.Sprint(p.Nodes), fmt.Sprint(p.Ranks), p.Algorithm,
-			textfmt.Time(all) + p.extrapolationMark(), textfmt.Time(t.Exposed(all)),
+			textfmt.Time(all) + p.mark(), textfmt.Time(t.Exposed(all)),
 			textfmt.Time(step(all)), rangeText(of(step), textfmt.Time), textfmt.Percent(share(all)),
 			rangeText(of(share), textfmt.Percent), p.bottlenecks()})
 	}

@@ -50,7 +50,7 @@ func (r *Report) writeDetail(b *bytes.Buffer, term terminal.Terminal) error {
 	default:
 		err = writeTable(b, all)
 	}
-	w.facts(caveatsOf(all, math.MaxInt))
+	w.facts(append(measuredFacts(all), caveatsOf(all, math.MaxInt)...))
 	fmt.Fprintln(b, first.rangeMeaning(), "BUSBW: GB/s (1e9 B/s).")
 	return err
 }
@@ -112,7 +112,7 @@ func writeTable(w io.Writer, predictions []Prediction) error {
 	for _, p := range predictions {
 		bus := Range{Low: p.busbw(p.High), High: p.busbw(p.Low)}
 		rows = append(rows, []string{p.Op.String(), fmt.Sprint(p.Nodes), fmt.Sprint(p.Ranks), textfmt.Size(p.asked()), p.Algorithm,
-			textfmt.Time(p.Seconds) + p.extrapolationMark(), p.timeRange(), rateText(p.busbw(p.Seconds)),
+			p.marked(textfmt.Time(p.Seconds), ""), p.timeRange(), rateText(p.busbw(p.Seconds)),
 			rangeText(bus, rateText), cmp.Or(p.bottlenecks(), p.bottleneck())})
 	}
 	heads := []string{"OP", "NODES", "RANKS", "SIZE", "ALGORITHM", "TIME", "TIME RANGE", "BUSBW", "BUSBW RANGE", "BOUND BY"}
@@ -131,8 +131,8 @@ func (r *Report) writeComparison(w io.Writer) error {
 			ratio := r.ratio(p, q)
 			same = same && p.Ranks == q.Ranks
 			rows = append(rows, []string{p.Op.String(), pairText(p.Nodes, q.Nodes), pairText(p.Ranks, q.Ranks),
-				textfmt.Size(p.asked()), p.Algorithm, textfmt.Time(p.Seconds) + p.extrapolationMark(), p.timeRange(),
-				q.Algorithm, textfmt.Time(q.Seconds) + q.extrapolationMark(), q.timeRange(),
+				textfmt.Size(p.asked()), p.Algorithm, textfmt.Time(p.Seconds) + p.mark(), p.timeRange(),
+				q.Algorithm, textfmt.Time(q.Seconds) + q.mark(), q.timeRange(),
 				ratioText(ratio), rangeText(Range{Low: ratio.Low, High: ratio.High}, render.ThreeDigits), q.bottlenecks()})
 		}
 	}
@@ -189,11 +189,29 @@ func notesOf(predictions []Prediction) []string {
 	return sliceutil.Distinct(notes)
 }
 
-func (p *Prediction) extrapolationMark() string {
-	if len(p.Extrapolated) > 0 {
+// measuredMark follows a number that was measured.
+const measuredMark = "="
+
+// mark returns what follows the number of a case that was measured or extrapolated.
+func (p *Prediction) mark() string {
+	switch {
+	case p.cell != nil && p.cell.Valid():
+		return measuredMark + render.CellMarks(p.cell)
+	case len(p.Extrapolated) > 0:
 		return "*"
 	}
 	return ""
+}
+
+// marked returns a number with its mark, or else with blank. Where the measurement has no valid time, it says why instead.
+func (p *Prediction) marked(number, blank string) string {
+	switch {
+	case p.cell != nil && p.cell.HasWrongData():
+		return "wrong" + blank
+	case p.cell != nil && !p.cell.Valid():
+		return "failed" + blank
+	}
+	return number + cmp.Or(p.mark(), blank)
 }
 
 func (p *Prediction) timeRange() string {

@@ -158,9 +158,9 @@ func TestValuesOfStoredScopes(t *testing.T) {
 		r.Scope, r.Ranks, r.Groups, r.Asked, r.Seconds = name, ranks, 24/ranks, 1000, seconds
 		return r
 	}
-	points, _ := measuredPoints([]record.Result{
+	points, _ := newSample([]record.Result{
 		scope(record.GlobalScope, 24, 90, 10, 11), scope(record.IntraScope, 8, 9, 2, 1), scope(record.CrossScope, 3, 4, 5, 30)},
-		isNCCLCollective)
+		record.NCCLEngine, nil).points()
 	var got []record.ModelPoint
 	for _, p := range points {
 		got = append(got, p.ModelPoint)

@@ -3,6 +3,7 @@ package inputs
 import (
 	"slices"
 
+	"busbw/reports/imports"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
@@ -12,6 +13,14 @@ func failedLaunch(path, failure string) record.Result {
 	return record.Result{
 		Run: path, Op: record.UnknownOp, Source: record.ImportedSource, Error: failure, Stated: &record.Stated{Cut: true, Crash: failure},
 	}
+}
+
+// LoadWithFailure reads one file, and returns why its job failed, or "". The results of that job are marked.
+func LoadWithFailure(path string) (l imports.Loaded, failure string, err error) {
+	l, err = imports.Load(path)
+	failure = l.Ends.Failure(l.Results)
+	markCrash(l.Results, failure)
+	return l, failure, err
 }
 
 // markCrash charges the failure of a file, if any, to its last test, unless one of its tests already accounts for it.

@@ -12,6 +12,8 @@ type Model struct {
 	BottleneckShare float64  `json:"bottleneck_share,omitempty"`
 	Extrapolated    []string `json:"extrapolated,omitempty"` // how the case goes beyond the measurements
 	Note            string   `json:"note,omitempty"`
+	// Cell is the sheet's basis of a case that was measured, such as "measured" or "wrong data". A valid time replaces the model's.
+	Cell string `json:"cell,omitempty"`
 
 	Basis    []ModelFact  `json:"basis,omitempty"`    // only in the first record of a run
 	Measured []ModelPoint `json:"measured,omitempty"` // only in the first record of an operation and algorithm

@@ -302,13 +302,18 @@ func extrapolationMark(m *record.Measurement) string {
 	return ""
 }
 
-// gridCell returns a prediction, with its range on a second line.
+// gridCell returns a prediction, with its range on a second line, or a measurement that is marked as one.
 func gridCell(m *record.Measurement) string {
 	likely, ends, format := busbwCell(m), busbwRange(m), textfmt.PreciseRate
 	if m.RequestedBytes() < GridBusbwFrom {
 		likely, ends, format = textfmt.Time(m.Stats.Median)+extrapolationMark(m), m.Expected, textfmt.Time
 	}
-	if ends == nil {
+	switch basis := SheetBasis(m.Model.Cell); {
+	case basis == BasisWrong || basis == BasisFailed:
+		return string(basis)
+	case basis != "":
+		return likely + "\n" + textfmt.SanitizeCell(string(basis))
+	case ends == nil:
 		return likely
 	}
 	return likely + "\n" + spanText(ends, format)
@@ -317,6 +322,9 @@ func gridCell(m *record.Measurement) string {
 // planGrid returns a table with the sizes down and the numbers of nodes across.
 func planGrid(series []*record.Measurement, sizes []int64, nodes []int) *pageTable {
 	caption := "Predicted busbw in GB/s, and its range"
+	if slices.ContainsFunc(series, func(m *record.Measurement) bool { return m.Model.Cell != "" }) {
+		caption = "busbw in GB/s: measured, or predicted with its range"
+	}
 	if sizes[0] < GridBusbwFrom {
 		caption += "; time below " + textfmt.Size(GridBusbwFrom)
 	}

@@ -1,0 +1,216 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"busbw/collectives"
+	"busbw/reports/record"
+	"busbw/reports/scaling"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// A sample is the part of the measurements that a plan extends: one table of package scaling, and those with the same setup.
+type sample struct {
+	tables  []*scaling.Table // the leading one first
+	others  []*scaling.Table // of the same engine, with other hardware, settings or placements
+	cells   []*scaling.Cell  // to fit: of tables, without faults, and one for each case
+	results []record.Result  // of the runs of tables, and pair tests; they show the hardware
+	all     []record.Result  // what the cells point to, in the order of the request
+	skipped []string
+}
+
+// Why a result is not fitted.
+const (
+	variantsSkipped = "results of a split, or measured with -G, -u, -y or -a"
+	faultsSkipped   = "results that failed, have wrong data, are of a failed job, or are predictions"
+	emptySkipped    = "results of 0 B, of one rank or of unknown operations"
+)
+
+// newSample selects the measurements from which to predict ops on an engine.
+func newSample(results []record.Result, engine string, ops []collectives.Op) *sample {
+	s := &sample{all: typicalGroups(results)}
+	for _, r := range sliceutil.Pointers(s.all) {
+		if !scaling.Takes(r) && !isLinkOrDeviceTest(r) {
+			s.skip(emptySkipped)
+		}
+	}
+	var tables []*scaling.Table
+	for _, t := range scaling.Tables(s.all) {
+		switch r := &t.Cells[0].Result; {
+		case r.IsPrediction():
+			s.skip(faultsSkipped)
+		case engine == record.NCCLEngine && !isNCCLCollective(*r):
+		case r.Variant() != "":
+			s.skip(variantsSkipped)
+		default:
+			tables = append(tables, t)
+		}
+	}
+	sortByPreference(tables, engine, ops)
+	for _, t := range tables {
+		if t.HasSetupOf(tables[0]) {
+			s.tables = append(s.tables, t)
+		} else {
+			s.others = append(s.others, t)
+		}
+	}
+	s.selectCells()
+	s.selectResults()
+	return s
+}
+
+func (s *sample) skip(why string) { s.skipped = textfmt.AppendUnique(s.skipped, why) }
+
+func isLinkOrDeviceTest(r *record.Result) bool {
+	return r.LinkTest() || r.Scope == record.PairScope || r.Scope == record.DeviceScope
+}
+
+// sortByPreference puts the table first that says most about ops on more nodes. Equal ones keep their order.
+func sortByPreference(tables []*scaling.Table, engine string, ops []collectives.Op) {
+	merits := map[*scaling.Table][]int{}
+	for _, t := range tables {
+		sound := sliceutil.Filter(t.Cells, func(c *scaling.Cell) bool { return c.Sound() != nil && c.Column.Nodes > 0 })
+		counts := sliceutil.Distinct(sliceutil.Map(sound, func(c *scaling.Cell) int { return c.Column.Nodes }))
+		first, opIndex := t.Cells[0], indexOfOp(ops, t)
+		for _, has := range []bool{len(sound) > 0, first.Engine == engine, opIndex >= 0, t.CrossesNodes(), t.Whole} {
+			merits[t] = append(merits[t], oneIf(has))
+		}
+		merits[t] = append(merits[t], len(counts), -opIndex, oneIf(!first.InPlace), slices.Max(append(counts, 0)), len(t.Sizes))
+	}
+	slices.SortStableFunc(tables, func(a, b *scaling.Table) int { return slices.Compare(merits[b], merits[a]) })
+}
+
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
+// indexOfOp returns the index of a table's operation, or -1.
+func indexOfOp(ops []collectives.Op, t *scaling.Table) int {
+	return slices.IndexFunc(ops, func(op collectives.Op) bool { return op.String() == t.Op })
+}
+
+// selectCells takes each case from the first table that has it. Those of all ranks come first, as a plan shows their numbers.
+func (s *sample) selectCells() {
+	type measuredCase struct {
+		op, algorithm string
+		scaling.Place
+	}
+	isTaken := map[measuredCase]bool{}
+	for _, t := range s.wholeFirst() {
+		for _, c := range t.Cells {
+			sound := c.Sound()
+			if sound != c {
+				s.skip(faultsSkipped)
+			}
+			if k := (measuredCase{t.Op, c.Algorithm, c.Place}); sound != nil && !isTaken[k] {
+				isTaken[k] = true
+				s.cells = append(s.cells, sound)
+			}
+		}
+	}
+}
+
+func (s *sample) wholeFirst() []*scaling.Table {
+	return slices.SortedStableFunc(slices.Values(s.tables), func(a, b *scaling.Table) int { return oneIf(b.Whole) - oneIf(a.Whole) })
+}
+
+// selectResults takes the pair tests of other runs too, unless those of the tables have their own.
+func (s *sample) selectResults() {
+	isOwn := map[string]bool{}
+	for _, r := range repeatsOf(s.tables) {
+		isOwn[r.Run] = true
+	}
+	s.results = sliceutil.Filter(s.all, func(r record.Result) bool { return isOwn[r.Run] || len(s.tables) == 0 })
+	if !pairTestsOf(s.results).gbps.isSet() {
+		isForeignPair := func(r record.Result) bool { return len(s.tables) > 0 && !isOwn[r.Run] && r.Scope == record.PairScope }
+		s.results = append(s.results, sliceutil.Filter(s.all, isForeignPair)...)
+	}
+}
+
+func repeatsOf(tables []*scaling.Table) (all []*record.Result) {
+	for _, t := range tables {
+		for _, c := range t.Cells {
+			all = append(all, c.Repeats...)
+		}
+	}
+	return all
+}
+
+// cellsOf returns the cells of a series' cases in tables, by the place of a prediction. A test of each node alone stands for one node
+// where no run on one node does. For the algorithm "best", a place has a cell for each algorithm.
+func cellsOf(tables []*scaling.Table, s *Series) map[scaling.Place][]tableCell {
+	whole, alone := map[scaling.Place][]tableCell{}, map[scaling.Place][]tableCell{}
+	for _, t := range tables {
+		for _, c := range t.Cells {
+			oneNode := scaling.Place{Column: scaling.Column{Nodes: 1, Ranks: c.Column.Ranks, Groups: 1}, Size: c.Size}
+			switch {
+			case t.Op != s.Op.String() || s.Algorithm != record.BestAlgorithm && s.Algorithm != c.Algorithm:
+			case t.Whole:
+				whole[c.Place] = append(whole[c.Place], tableCell{t, c})
+			case c.Scope == record.IntraScope && !slices.ContainsFunc(alone[oneNode], func(o tableCell) bool { return o.table == t }):
+				alone[oneNode] = append(alone[oneNode], tableCell{t, c})
+			}
+		}
+	}
+	for place, cells := range alone {
+		if whole[place] == nil {
+			whole[place] = cells
+		}
+	}
+	return whole
+}
+
+type tableCell struct {
+	table *scaling.Table
+	*scaling.Cell
+}
+
+// sizesOf returns the measured sizes of op, or else those of the leading table. It returns nil if there is none.
+func (s *sample) sizesOf(op collectives.Op) (sizes []int64) {
+	for _, t := range s.wholeFirst() {
+		if t.Op == op.String() && (t.Whole || sizes == nil) {
+			sizes = append(sizes, t.Sizes...)
+		}
+	}
+	if sizes == nil && len(s.tables) > 0 {
+		return s.tables[0].Sizes
+	}
+	slices.Sort(sizes)
+	return slices.Compact(sizes)
+}
+
+// setMeasured gives each prediction of a measured case its cell, and the cell's time if that is valid. The range stays the model's.
+func (s *sample) setMeasured(series *Series, engine string) {
+	measured := cellsOf(ofEngine(s.tables, engine), series)
+	for i := range series.Predictions {
+		p := &series.Predictions[i]
+		cells := measured[p.place()]
+		if cells == nil || p.Split != nil {
+			continue
+		}
+		c := cells[0].Cell
+		if engine == record.NativeEngine { // the best of its algorithms
+			c = slices.MinFunc(cells, func(a, b tableCell) int {
+				return cmp.Or(oneIf(b.Valid())-oneIf(a.Valid()), cmp.Compare(a.Stats.Median, b.Stats.Median))
+			}).Cell
+		}
+		if p.cell, p.modelled = c, p.Seconds; !c.Valid() {
+			continue
+		}
+		p.Seconds, p.Bytes, p.Extrapolated = c.Stats.Median, c.Bytes, nil
+		p.Low, p.High = min(p.Low, p.Seconds), max(p.High, p.Seconds)
+		if engine == record.NativeEngine {
+			p.Algorithm = c.Algorithm
+		}
+	}
+}
+
+// ofEngine returns the tables that ran on an engine. The native model can be fitted to others, but does not show their numbers.
+func ofEngine(tables []*scaling.Table, engine string) []*scaling.Table {
+	return sliceutil.Filter(tables, func(t *scaling.Table) bool { return engine == record.NCCLEngine || t.Cells[0].Engine == engine })
+}

@@ -1,0 +1,110 @@
+package plan
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"busbw/collectives"
+	"busbw/reports/record"
+	"busbw/reports/scaling"
+	"busbw/reports/sliceutil"
+)
+
+// loggedSeries returns both placements of a run on each count, at about gbps. The run's name is that of its file.
+func loggedSeries(random *rand.Rand, name string, gbps float64, counts ...int) (all []record.Result) {
+	for _, nodes := range counts {
+		for _, bytes := range []int64{1 << 20, 64 << 20, 4 << 30} {
+			r := ncclResult(collectives.AllReduce, nodes, 4, bytes, (50e-6+2*float64(bytes)/gbps/1e9)*(1+random.Float64()/10))
+			r.Run, r.Stated = fmt.Sprint(name, nodes), &record.Stated{}
+			inPlace := r
+			inPlace.InPlace, inPlace.Seconds = true, []float64{r.Seconds[0] * 0.8}
+			all = append(all, r, inPlace)
+		}
+	}
+	return all
+}
+
+func mustExtend(t *testing.T, results []record.Result) *Report {
+	t.Helper()
+	q := Request{
+		Like: results, LikeFiles: sliceutil.Map(results, func(r record.Result) string { return r.Run }), Extend: true, AsMeasured: true,
+		Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
+	}
+	r, err := q.Run(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+func secondsOf(r *Report) []float64 {
+	return sliceutil.Map(r.Designs[0].Series[0].Predictions, func(p Prediction) float64 { return p.Seconds })
+}
+
+// A plan has the cells of its table, and nothing else in the directory changes a prediction.
+func TestPlanExtendsOneTable(t *testing.T) {
+	changes := []func(*record.Result){
+		func(r *record.Result) { r.Config = map[string]string{"NCCL_IB_QPS_PER_CONNECTION": "4"} },
+		func(r *record.Result) { r.Effective = map[string]string{record.GPUModel: "NVIDIA A100-SXM4-80GB"} },
+		func(r *record.Result) { r.InPlace = true },
+		func(r *record.Result) { r.Dtype = "half" },
+	}
+	for seed, change := range changes {
+		random := rand.New(rand.NewPCG(uint64(seed), 0))
+		own, other := loggedSeries(random, "own", 80, 2, 4, 8), loggedSeries(random, "other", 30, 4, 16)
+		for i := range other {
+			change(&other[i])
+		}
+		alone := mustExtend(t, own)
+		predictions := alone.Designs[0].Series[0].Predictions
+		if got := sliceutil.Distinct(sliceutil.Map(predictions, func(p Prediction) int { return p.Nodes })); !slices.Equal(got, []int{2, 4, 8, 16, 32}) {
+			t.Fatalf("counts %v", got)
+		}
+		for i, c := range scaling.Tables(own)[0].Cells {
+			if p := predictions[i]; p.place() != c.Place || p.Seconds != c.Stats.Median || p.mark() != measuredMark {
+				t.Errorf("%v took %g s: %+v", c.Place, c.Stats.Median, p)
+			}
+		}
+		outOfPlace := mustExtend(t, sliceutil.Filter(own, func(r record.Result) bool { return !r.InPlace }))
+		both := mustExtend(t, slices.Concat(other, own))
+		if !slices.Equal(secondsOf(both), secondsOf(alone)) || !slices.Equal(secondsOf(outOfPlace), secondsOf(alone)) {
+			t.Errorf("change %d: %v and %v, want %v", seed, secondsOf(both), secondsOf(outOfPlace), secondsOf(alone))
+		}
+		if a := both.Alternatives; len(a) != 1 || !slices.Equal(a[0].Files, []string{"other4", "other16"}) {
+			t.Errorf("change %d: alternatives %+v", seed, a)
+		}
+	}
+}
+
+func TestNoCommandForATableInTheSameFile(t *testing.T) {
+	results := loggedSeries(rand.New(rand.NewPCG(1, 0)), "a", 80, 2, 4)
+	for _, r := range results {
+		r.Dtype = "half"
+		results = append(results, r)
+	}
+	if a := mustExtend(t, results).Alternatives; len(a) != 1 || a[0].Files != nil {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestFaultsAreShownAndNotFitted(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 0))
+	good := loggedSeries(random, "good", 80, 2, 4)
+	want := secondsOf(mustExtend(t, good))[6:9] // on 8 nodes
+	for text, spoil := range map[string]func(*record.Result){
+		"wrong": func(r *record.Result) { r.Wrong = new(int64(1)) },
+		"1=!":   func(r *record.Result) { r.Stated = &record.Stated{Crash: "segmentation fault"} },
+	} {
+		bad := loggedSeries(random, "bad", 10, 3)
+		for i := range bad {
+			spoil(&bad[i])
+		}
+		r := mustExtend(t, slices.Concat(good, bad))
+		shown := r.Designs[0].Series[0].Predictions[3].marked("1", "")
+		if got := secondsOf(r)[9:12]; shown != text || !slices.Equal(got, want) {
+			t.Errorf("%s: 3 nodes show %q, and 8 take %v, want %v", text, shown, got, want)
+		}
+	}
+}

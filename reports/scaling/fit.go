@@ -1,0 +1,54 @@
+package scaling
+
+import (
+	"maps"
+	"slices"
+
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// Sound returns the cell of those repeats whose jobs did not fail. It returns nil if there is none, or if any has wrong data.
+func (c *Cell) Sound() *Cell {
+	repeats := sliceutil.Filter(c.Repeats, func(r *record.Result) bool { return isTimed(r) && !isOfFailedJob(r) })
+	switch {
+	case len(repeats) == 0 || c.HasWrongData():
+		return nil
+	case len(repeats) == len(c.Repeats):
+		return c
+	}
+	return newCell(c.Place, repeats)
+}
+
+// CrossesNodes reports whether a group of the table spans several nodes.
+func (t *Table) CrossesNodes() bool {
+	return slices.ContainsFunc(t.Cells, func(c *Cell) bool { return c.NodesPerGroup() > 1 })
+}
+
+// HasSetupOf reports whether t was measured with the hardware, settings and placement of lead, so that one model explains both.
+// Their operations, scopes and algorithms may differ.
+func (t *Table) HasSetupOf(lead *Table) bool {
+	sharesRun := slices.ContainsFunc(slices.Collect(maps.Keys(t.runs)), func(run string) bool { return lead.runs[run] })
+	usesNetwork := t.CrossesNodes()
+	mayDiffer := func(x trait) bool {
+		switch x.kind {
+		case grouping, algorithm, root:
+			return true
+		case datatype:
+			return t.Op != lead.Op
+		case mode, gpuModel, nicModel, systemModel, ncclVersion, network: // not every part of a run records its hardware
+			if sharesRun {
+				return true
+			}
+		default:
+		}
+		return !usesNetwork && x.isOfNetwork() && t.traits[x] == ""
+	}
+	return maps.Equal(t.traits.without(mayDiffer), lead.traits.without(mayDiffer))
+}
+
+// TitleAmong returns the title, with all that sets t apart from others, which may be of other operations.
+func (t *Table) TitleAmong(others []*Table) string {
+	tests := sliceutil.Map(append([]*Table{t}, others...), func(o *Table) *test { return &test{traits: o.traits} })
+	return t.traits.title(t.Op, differingTraits(tests))
+}
