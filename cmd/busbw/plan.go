@@ -86,9 +86,9 @@ busbw report and busbw compare.`,
 				return !slices.Contains([]string{"profile", "network", "what-if", "output"}, name)
 			})
 			f.command = "busbw plan " + quoted
-			f.otherFlags = textfmt.Words(append(sliceutil.Map(files, textfmt.ShellQuote), givenFlags(cmd.Flags(), func(name string) bool {
+			f.otherFlags = strings.Join(append(sliceutil.Map(files, textfmt.ShellQuote), givenFlags(cmd.Flags(), func(name string) bool {
 				return !slices.Contains([]string{"like", "op", "nodes", "output"}, name)
-			}))...)
+			})), " ")
 			f.hasSizes = slices.ContainsFunc([]string{"sizes", "minbytes", "maxbytes", "stepfactor", "stepbytes"}, cmd.Flags().Changed)
 			return f.predict(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), files)
 		},

@@ -68,6 +68,6 @@ func (f *planFlags) writeAlternatives(w io.Writer, all []plan.Alternative) {
 		if f.nodes != nil && a.CrossesNodes { // one node does not show the network
 			words = append(words, "--nodes", strings.Join(sliceutil.Map(f.nodes, strconv.Itoa), ","))
 		}
-		fmt.Fprintf(w, "to extend %s:\n  %s\n", a.Title, textfmt.Words(append(words, f.otherFlags)...))
+		fmt.Fprintf(w, "to extend %s:\n  %s\n", a.Title, strings.TrimSpace(strings.Join(append(words, f.otherFlags), " ")))
 	}
 }

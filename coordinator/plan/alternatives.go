@@ -21,7 +21,9 @@ type Alternative struct {
 // alternatives returns the title of the table that s extends, and the other tables of the requested operations. The title is ""
 // if there are none.
 func (q *Request) alternatives(s *sample, engine string) (title string, all []Alternative) {
-	left := sliceutil.Filter(s.others, func(t *scaling.Table) bool { return indexOfOp(q.Ops, t) >= 0 })
+	left := sliceutil.Filter(s.others, func(t *scaling.Table) bool {
+		return indexOfOp(q.Ops, t) >= 0 && slices.ContainsFunc(t.Cells, (*scaling.Cell).Valid)
+	})
 	if len(left) == 0 {
 		return "", nil
 	}

@@ -187,7 +187,7 @@ func measuredFacts(predictions []Prediction) []record.ModelFact {
 	if valid == nil {
 		return nil
 	}
-	return append([]record.ModelFact{{Label: measuredMark, Text: "measured, as busbw report shows it"}}, render.MarkMeanings(valid)...)
+	return append([]record.ModelFact{{Label: measuredMark, Text: "measured"}}, render.MarkMeanings(valid)...)
 }
 
 // caveatsOf returns the distinct ways in which predictions go beyond the measurements, and their notes.

@@ -117,7 +117,7 @@ func TestLikeAlps(t *testing.T) {
 	if inside < 48 {
 		t.Error("expected 80 %")
 	}
-	for _, r := range alpsResults(1, 4) {
+	for _, r := range slices.DeleteFunc(alpsResults(1, 4), func(r record.Result) bool { return r.InPlace }) { // as in the grid
 		if p := f.mustPredict(t, collectives.AllReduce, r.Bytes, r.Nodes); r.Seconds[0] < p.Low || r.Seconds[0] > p.High {
 			t.Errorf("a measured case took %g s: %+v", r.Seconds[0], p)
 		}

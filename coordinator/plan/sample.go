@@ -98,6 +98,7 @@ func indexOfOp(ops []collectives.Op, t *scaling.Table) int {
 func (s *sample) selectCells() {
 	type measuredCase struct {
 		op, algorithm string
+		scope         string // "" for one group of all ranks, whose scope depends on the count
 		scaling.Place
 	}
 	isTaken := map[measuredCase]bool{}
@@ -107,7 +108,11 @@ func (s *sample) selectCells() {
 			if sound != c {
 				s.skip(faultsSkipped)
 			}
-			if k := (measuredCase{t.Op, c.Algorithm, c.Place}); sound != nil && !isTaken[k] {
+			k := measuredCase{op: t.Op, algorithm: c.Algorithm, Place: c.Place}
+			if !t.Whole {
+				k.scope = c.Scope
+			}
+			if sound != nil && !isTaken[k] {
 				isTaken[k] = true
 				s.cells = append(s.cells, sound)
 			}

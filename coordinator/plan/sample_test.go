@@ -108,3 +108,21 @@ func TestFaultsAreShownAndNotFitted(t *testing.T) {
 		}
 	}
 }
+
+// On two nodes of two ranks, the groups of scope intra and cross have the same shape.
+func TestScopesAndAlgorithmsOfARunFeedOneFit(t *testing.T) {
+	var results []record.Result
+	for _, algorithm := range []string{"ring", "tree"} {
+		for scope, ranks := range map[string]int{record.IntraScope: 2, record.CrossScope: 2, record.GlobalScope: 4} {
+			r := ncclResult(collectives.AllReduce, 2, 2, 1<<20, 1e-3)
+			r.Engine, r.Algorithm, r.Scope, r.Ranks, r.Groups = record.NativeEngine, algorithm, scope, ranks, 4/ranks
+			if scope != record.IntraScope {
+				r.Link = record.LinkTCP
+			}
+			results = append(results, r)
+		}
+	}
+	if s := newSample(results, record.NativeEngine, nil); len(s.cells) != len(results) || s.others != nil {
+		t.Errorf("%d cells of %d results, and %d other tables", len(s.cells), len(results), len(s.others))
+	}
+}

@@ -42,7 +42,7 @@ func withoutSmallerCounts(results []record.Result, measurements []record.Measure
 		}
 	}
 	stays := func(r record.Result) bool { return r.Run != run || r.Nodes == largest }
-	return sliceutil.Filter(results, stays), sliceutil.Filter(measurements, func(m record.Measurement) bool { return stays(m.Result) })
+	return sliceutil.View(results, stays), sliceutil.View(measurements, func(m record.Measurement) bool { return stays(m.Result) })
 }
 
 func onNodes(nodes int) string { return "on " + textfmt.Count(nodes, "node") }

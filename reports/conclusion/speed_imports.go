@@ -29,14 +29,14 @@ func describeImports(measurements []record.Measurement) (speed, limit string) {
 	if !sliceutil.All(sliceutil.Pointers(measurements), (*record.Measurement).IsImported) {
 		return "", ""
 	}
-	runs := sliceutil.GroupBy(measurements, func(m record.Measurement) string { return m.Run })
+	runs := sliceutil.GroupBy(sliceutil.Pointers(measurements), func(m *record.Measurement) string { return m.Run })
 	if len(runs) < 2 {
 		return "", ""
 	}
 	var fastest []*record.Measurement
 	for _, run := range runs {
-		for _, h := range headlines(run) {
-			fastest = append(fastest, h.fastest...)
+		for _, h := range headlines(sliceutil.Values(run)) {
+			fastest = append(fastest, sliceutil.Pointers(sliceutil.Values(h.fastest))...) // copies, so that the run's can be freed
 		}
 	}
 	name := func(m *record.Measurement) string {
@@ -47,7 +47,7 @@ func describeImports(measurements []record.Measurement) (speed, limit string) {
 		return test
 	}
 	var parts []string
-	prefix := commonPrefix(sliceutil.Map(runs, func(run []record.Measurement) string { return run[0].Run }))
+	prefix := commonPrefix(sliceutil.Map(runs, func(run []*record.Measurement) string { return run[0].Run }))
 	tests := sliceutil.GroupBy(fastest, name)
 	if i := slices.IndexFunc(tests, func(runs []*record.Measurement) bool { return runs[0].Op == collectives.AllReduce.String() }); i > 0 {
 		tests = slices.Concat(tests[i:i+1], tests[:i], tests[i+1:])

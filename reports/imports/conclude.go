@@ -250,12 +250,8 @@ func (e *Ends) Reason(results []record.Result) string {
 
 // Conclude extends [conclusion.Summarize] with the runs that have no result.
 func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
-	var measured []record.Result
-	for _, r := range results {
-		if r.Error == "" || !r.IsImported() { // otherwise it stands for a run without a result
-			measured = append(measured, r)
-		}
-	}
+	// An imported error stands for a run without a result.
+	measured := sliceutil.View(results, func(r record.Result) bool { return r.Error == "" || !r.IsImported() })
 	c := conclusion.Summarize(measured)
 	wrongRows := record.HasWrongData(measured)
 	if e.wrong > 0 && !wrongRows { // only a summary reports it

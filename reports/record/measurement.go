@@ -32,10 +32,10 @@ const maxSkew = 0.10
 // Measurements merges the launches of each case. Cases stay in the order in which
 // they first appear.
 func Measurements(results []Result) []Measurement {
-	cases := sliceutil.GroupBy(WithoutIncidents(results), func(r Result) string { return r.Key() })
+	cases := sliceutil.GroupBy(sliceutil.Pointers(WithoutIncidents(results)), (*Result).Key)
 	measurements := make([]Measurement, len(cases))
 	for i, launches := range cases {
-		measurements[i] = MergeLaunches(launches)
+		measurements[i] = MergeLaunches(sliceutil.Values(launches))
 	}
 	unifyLimits(measurements)
 	return measurements

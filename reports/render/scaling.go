@@ -24,31 +24,42 @@ type measuredGrids struct {
 	tables []*scaling.Table
 }
 
-// splitGrids returns the grids of results, or nil if they are of one file and no test has several columns. runs are those that still
-// need their own tables, such as that of NVLink against the network.
+// splitGrids returns the grids of results, or nil unless a test has several columns or they replace the tables of several files.
+// runs are those that still need their own tables, such as that of NVLink against the network.
 func splitGrids(results []record.Result) (grids *measuredGrids, runs [][]record.Result) {
 	all := splitCounts(results)
-	var shown, rest [][]*record.Result
+	if len(all) < 2 {
+		return nil, sliceutil.Map(all, sliceutil.Values)
+	}
+	var shown, failed, rest [][]*record.Result
+	replacedFiles := map[string]bool{}
 	for _, run := range all {
 		isPlain := sliceutil.All(run, belongsInScaling)
 		if isPlain && slices.ContainsFunc(run, scaling.Takes) {
 			shown = append(shown, run)
 		}
-		if !isPlain || !sliceutil.All(run, needsNoTable) {
+		switch {
+		case isPlain && sliceutil.All(run, needsNoTable):
+		case isPlain && sliceutil.All(run, isFailureWithoutTest):
+			failed = append(failed, run)
+		default:
 			rest = append(rest, run)
+			continue
 		}
-	}
-	if len(all) < 2 {
-		return nil, sliceutil.Map(all, sliceutil.Values)
+		replacedFiles[fileOf(run[0])] = true
 	}
 	tables := scaling.TablesOf(slices.Concat(shown...))
 	tables = slices.DeleteFunc(tables, func(t *scaling.Table) bool { return isOfEachNode(&t.Cells[0].Result) })
 	hasSeveralColumns := slices.ContainsFunc(tables, func(t *scaling.Table) bool { return len(t.Columns) > 1 })
-	hasSeveralFiles := slices.ContainsFunc(shown, func(run []*record.Result) bool { return fileOf(run[0]) != fileOf(shown[0][0]) })
-	if len(tables) == 0 || !hasSeveralColumns && !hasSeveralFiles {
+	if len(tables) == 0 || !hasSeveralColumns && len(replacedFiles) < 2 {
 		return nil, sliceutil.Map(all, sliceutil.Values)
 	}
-	return &measuredGrids{facts: gridFacts(shown), tables: tables}, sliceutil.Map(rest, sliceutil.Values)
+	return &measuredGrids{facts: gridFacts(shown, failed), tables: tables}, sliceutil.Map(rest, sliceutil.Values)
+}
+
+// isFailureWithoutTest reports whether r stands for a log that failed before it showed which test it was. One line says as much.
+func isFailureWithoutTest(r *record.Result) bool {
+	return r.IsImported() && r.Op == record.UnknownOp && r.Error != "" && !r.HasWrongData()
 }
 
 // fileOf is equal for the tests of one log, whose runs are named "FILE#1", "FILE#2" and so on. Each busbw run has its own file.
@@ -93,8 +104,8 @@ func needsNoTable(r *record.Result) bool {
 // maxGridNotes bounds each list of notes around the grids.
 const maxGridNotes = 6
 
-// gridFacts says what the grids rest on.
-func gridFacts(runs [][]*record.Result) []headerRow {
+// gridFacts says what the grids rest on. failed are the runs without a cell.
+func gridFacts(runs, failed [][]*record.Result) []headerRow {
 	var names, sources, gpus, failures []string
 	var own []record.Result
 	var hosts []headerRow
@@ -114,6 +125,9 @@ func gridFacts(runs [][]*record.Result) []headerRow {
 		if r.Stated != nil && (r.Stated.Cut || r.Stated.Crash != "") {
 			failures = append(failures, textfmt.SanitizeText(r.Run+": "+cmp.Or(r.Stated.Crash, "the test has no summary")))
 		}
+	}
+	for _, run := range failed {
+		failures = append(failures, textfmt.SanitizeText(run[0].Run)+": "+textfmt.SanitizeText(run[0].Error))
 	}
 	what := "run " + textfmt.Sanitize(names[0], 80)
 	if n := len(sliceutil.Distinct(names)); n > 1 {

@@ -136,3 +136,11 @@ func TestChartEndsAtASizeOfAllCounts(t *testing.T) {
 		t.Errorf("curves for %v", sizes)
 	}
 }
+
+func TestAJobThatFailedEarlyIsOneLine(t *testing.T) {
+	failed := record.Result{Run: "b.log#1", Op: record.UnknownOp, Source: record.ImportedSource, Error: "no rows", Stated: &record.Stated{}}
+	grids, runs := splitGrids([]record.Result{onNodes(2, 1<<30, 400), failed})
+	if grids == nil || len(runs) > 0 || !slices.Contains(grids.facts, headerRow{"problem", "b.log#1: no rows"}) {
+		t.Errorf("%d runs beside %+v", len(runs), grids)
+	}
+}

@@ -24,6 +24,14 @@ func Filter[T any](s []T, f func(T) bool) []T {
 	return Map(kept, func(i int) T { return s[i] })
 }
 
+// View is like [Filter], but returns s itself if every element satisfies f. The caller must not change the result.
+func View[T any](s []T, f func(T) bool) []T {
+	if len(s) > 0 && All(s, f) {
+		return slices.Clip(s)
+	}
+	return Filter(s, f)
+}
+
 // Count returns the number of elements that satisfy f.
 func Count[T any](s []T, f func(T) bool) (n int) {
 	for _, x := range s {
