@@ -28,8 +28,9 @@ func reportCommand() *cobra.Command {
 		Long: `Render the results of one or more runs. FILE is a results file of busbw (JSON
 lines, plain or zstd), or the log of another benchmark (see busbw import --help).
 "-" reads standard input. A directory stands for its results files, or else for
-its logs. Tests on several numbers of nodes are shown as a grid. Several
-acceptances each get a conclusion, and the worst sets the exit status.
+its logs, or else for its subdirectories. Tests from several files, or on
+several numbers of nodes, are shown as a grid. Several acceptances each get a
+conclusion, and the worst sets the exit status.
 
 FILE may also be the JSON output of busbw check, topo or accept. The html page
 then shows the findings with their remedies, and the topology of GPUs and NICs.
@@ -74,7 +75,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	if err != nil {
 		return err
 	}
-	noteRunning(errs, files)
+	noteRunning(errs, slices.Concat(files, loaded.Subdirectories))
 	v := verdict.OfFiles(files, &loaded, profile)
 	all, around, logged := loaded.Results, loaded.Attachments, loaded.Ends.Findings()
 	shown, c := around, &v.Conclusion
@@ -90,7 +91,8 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	if format == fmtutil.JSONFormat {
 		records = loaded.Records
 	}
-	if format == fmtutil.TableFormat && len(around.Accepted) > 1 && len(around.Accepted) == len(files) {
+	hasOnlyAcceptances := len(around.Accepted) == max(len(files), len(loaded.Subdirectories))
+	if format == fmtutil.TableFormat && len(around.Accepted) > 1 && hasOnlyAcceptances {
 		fmt.Fprintln(out, "For the measurements and findings of an acceptance, name it alone.")
 	} else if err := render.RenderWith(out, format, records, shown); errors.Is(err, render.ErrNoPlace) {
 		return usageError{err}

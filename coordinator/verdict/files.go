@@ -59,7 +59,7 @@ func addUnfinished(c *conclusion.Conclusion, files []string, loaded *imports.Loa
 	} else {
 		markMissing(c, loaded.Results)
 	}
-	for _, dir := range files {
+	for _, dir := range slices.Concat(files, loaded.Subdirectories) {
 		if sweep, err := measure.ReadSweep(dir); err == nil && sweep.Unfinished() != "" {
 			c.MarkIncomplete(sweep.Unfinished())
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/collectives"
+	"busbw/coordinator/plan"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -21,7 +22,7 @@ func advisePlan(c *conclusion.Conclusion, results []record.Result, files []strin
 	if !c.OK() || c.Step().Kind > conclusion.StepPlan || !conclusion.IsSeries(results) {
 		return
 	}
-	results = sliceutil.Filter(results, func(r record.Result) bool {
+	results = sliceutil.View(results, func(r record.Result) bool {
 		_, err := collectives.ParseOp(r.Op)
 		return err == nil && r.Variant() == "" && r.Ranks > 1 && r.Bytes > 0 // what a plan can fit
 	})
@@ -37,17 +38,12 @@ func advisePlan(c *conclusion.Conclusion, results []record.Result, files []strin
 		textfmt.ShellQuote(strings.Join(sliceutil.Map(counts, strconv.Itoa), ",")), sizeFlags(results)))
 }
 
-// likeArgument returns files as the value of --like, which is a line of CSV.
+// likeArgument returns the value of --like, or a placeholder.
 func likeArgument(files []string) string {
 	if len(files) > maxListed || slices.Contains(files, "-") {
 		return "DIRECTORY"
 	}
-	return strings.Join(sliceutil.Map(files, func(name string) string {
-		if strings.ContainsAny(name, ",\"\n") {
-			return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
-		}
-		return name
-	}), ",")
+	return plan.LikeArgument(files)
 }
 
 // sizeFlags returns the flags for the sizes of results, or "" if those are many and irregular.

@@ -83,6 +83,8 @@ type Loaded struct {
 	Attachments conclusion.Attachments // findings and topologies
 	Warnings    []string
 	Ends        Ends // how the runs of a log ended
+
+	Subdirectories []string // that were read in place of a directory
 }
 
 // SelectResults sets Results from Records. It must follow each change to them, because Results may be a copy.

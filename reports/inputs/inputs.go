@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 )
 
@@ -31,6 +33,7 @@ func LoadChecked(names []string, newChecker func() imports.Checker) (all imports
 	if err != nil {
 		return all, err
 	}
+	all.Subdirectories = subdirectoriesOf(files, names)
 	var parts [][]record.Result
 	for _, file := range files {
 		l, err := imports.LoadChecked(file, newChecker())
@@ -52,6 +55,14 @@ func LoadChecked(names []string, newChecker func() imports.Checker) (all imports
 		return all, fmt.Errorf("%s: %w", strings.Join(names, ", "), errNoResults)
 	}
 	return all, nil
+}
+
+// subdirectoriesOf returns the directories of files that are directly below one of names, and are not named themselves.
+func subdirectoriesOf(files, names []string) []string {
+	names = sliceutil.Map(names, filepath.Clean)
+	return sliceutil.Filter(sliceutil.Distinct(sliceutil.Map(files, filepath.Dir)), func(dir string) bool {
+		return slices.Contains(names, filepath.Dir(dir)) && !slices.Contains(names, dir)
+	})
 }
 
 var errNoResults = errors.New("no results in it")
