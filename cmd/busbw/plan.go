@@ -57,10 +57,10 @@ from the results of a smaller cluster (--like). Results can be combined with eit
 the latencies and bandwidths. busbw models what NCCL runs. With --engine native, it simulates its
 own schedules instead (docs/reference/predictions.md).
 
-Every prediction has a range and names its bottleneck. --like extends one table of busbw report,
-and marks what was measured and what is beyond twice the measured scale. Without --nodes or sizes, it
-shows those of that table, and larger counts. --output writes ordinary results for
-busbw report and busbw compare.`,
+Every prediction has a range and names its bottleneck. --like extends one table of busbw report, and
+marks what was measured and what is beyond twice the measured scale. Without --nodes or sizes, it
+shows those of that table, and larger counts. --output writes ordinary results for busbw report and
+busbw compare.`,
 		Example: `  busbw plan --profile hgx-h100-ndr --nodes 16,64,512
   busbw plan --example > cluster.yaml             # a description with comments
   busbw plan cluster.yaml --sizes 2G --nodes 64,512 --format sheet > plan.csv

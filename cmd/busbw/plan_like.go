@@ -46,7 +46,7 @@ func readLike(errs io.Writer, name string) (results []record.Result, files []str
 		if err != nil {
 			return nil, nil, err
 		}
-		if failure != "" {
+		if failure != "" && len(file.Results) > 0 {
 			warnings = append(warnings, path+": a job failed (see busbw report): "+textfmt.SanitizeText(failure))
 		}
 		results, files = append(results, file.Results...), append(files, slices.Repeat([]string{path}, len(file.Results))...)

@@ -39,18 +39,16 @@ func (r *Report) writeSheet(w io.Writer) error {
 
 // sheetRows returns the rows of a case: its cells in the extended tables or else its prediction, and its cells in other tables.
 func (r *Report) sheetRows(p *Prediction, extended, others []tableCell) (rows []render.SheetRow) {
+	all := slices.Concat(r.sample.tables, r.sample.others)
 	if extended == nil {
 		rows = append(rows, p.sheetRow())
 		if len(r.Alternatives) > 0 {
-			rows[0].Cluster = r.sample.tables[0].Difference
+			rows[0].Cluster = r.sample.tables[0].DifferenceAmong(all)
 		}
 	}
 	for _, c := range slices.Concat(extended, others) {
 		row := render.NewSheetRow(c.table, c.Cell)
-		if len(r.Alternatives) == 0 && len(extended) == 1 { // it differs only from other scopes
-			row.Cluster = ""
-		}
-		row.Place = p.place()
+		row.Cluster, row.Place = c.table.DifferenceAmong(all), p.place()
 		rows = append(rows, row)
 	}
 	return rows

@@ -35,18 +35,19 @@ func splitGrids(results []record.Result) (grids *measuredGrids, runs [][]record.
 	replacedFiles := map[string]bool{}
 	for _, run := range all {
 		isPlain := sliceutil.All(run, belongsInScaling)
-		if isPlain && slices.ContainsFunc(run, scaling.Takes) {
+		hasCells := isPlain && slices.ContainsFunc(run, scaling.Takes)
+		if hasCells {
 			shown = append(shown, run)
 		}
 		switch {
-		case isPlain && sliceutil.All(run, needsNoTable):
 		case isPlain && sliceutil.All(run, isFailureWithoutTest):
 			failed = append(failed, run)
-		default:
+			replacedFiles[fileOf(run[0])] = true
+		case !isPlain || !sliceutil.All(run, needsNoTable):
 			rest = append(rest, run)
-			continue
+		case hasCells:
+			replacedFiles[fileOf(run[0])] = true
 		}
-		replacedFiles[fileOf(run[0])] = true
 	}
 	tables := scaling.TablesOf(slices.Concat(shown...))
 	tables = slices.DeleteFunc(tables, func(t *scaling.Table) bool { return isOfEachNode(&t.Cells[0].Result) })

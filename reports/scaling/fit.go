@@ -49,6 +49,16 @@ func (t *Table) HasSetupOf(lead *Table) bool {
 
 // TitleAmong returns the title, with all that sets t apart from others, which may be of other operations.
 func (t *Table) TitleAmong(others []*Table) string {
-	tests := sliceutil.Map(append([]*Table{t}, others...), func(o *Table) *test { return &test{traits: o.traits} })
-	return t.traits.title(t.Op, differingTraits(tests))
+	return t.traits.title(t.Op, t.differingFrom(others))
+}
+
+// DifferenceAmong names what sets t apart from those of others that have its operation and its groups.
+func (t *Table) DifferenceAmong(others []*Table) string {
+	groups := trait{kind: grouping}
+	peers := sliceutil.Filter(others, func(o *Table) bool { return o.Op == t.Op && o.traits[groups] == t.traits[groups] })
+	return t.traits.describe(slices.DeleteFunc(t.differingFrom(peers), func(x trait) bool { return x == groups }))
+}
+
+func (t *Table) differingFrom(others []*Table) []trait {
+	return differingTraits(sliceutil.Map(append([]*Table{t}, others...), func(o *Table) *test { return &test{traits: o.traits} }))
 }
