@@ -19,13 +19,15 @@ import (
 // readMeasurements reads the results of --like: files, logs and directories. files has the file of each result.
 func readMeasurements(errs io.Writer, names []string) (all []record.Result, files []string, err error) {
 	for _, name := range names {
-		results, from, err := readLike(errs, name)
+		results, from, warnings, err := readLike(name)
 		if err != nil {
+			warn(errs, warnings)
 			return nil, nil, err
 		}
 		if len(results) == 0 {
 			return nil, nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
 		}
+		warn(errs, warnings)
 		if gap := conclusion.PathGapsOf(results).RDMA; gap != "" {
 			warn(errs, []string{name + " does not measure " + gap + ": what is fitted to it holds only for TCP"})
 		}
@@ -34,24 +36,23 @@ func readMeasurements(errs io.Writer, names []string) (all []record.Result, file
 	return all, files, nil
 }
 
-func readLike(errs io.Writer, name string) (results []record.Result, files []string, err error) {
+func readLike(name string) (results []record.Result, files, warnings []string, err error) {
 	paths, warnings, err := inputs.Expand([]string{name})
-	defer func() { warn(errs, warnings) }()
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, warnings, err
 	}
 	for _, path := range paths {
 		file, failure, err := inputs.LoadWithFailure(path)
 		warnings = append(warnings, file.Warnings...)
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, warnings, err
 		}
-		if failure != "" && len(file.Results) > 0 {
+		if failure != "" {
 			warnings = append(warnings, path+": a job failed (see busbw report): "+textfmt.SanitizeText(failure))
 		}
 		results, files = append(results, file.Results...), append(files, slices.Repeat([]string{path}, len(file.Results))...)
 	}
-	return results, files, nil
+	return results, files, warnings, nil
 }
 
 // writeAlternatives names each table that the plan has not extended, with the command that does. Commands are not wrapped.

@@ -131,7 +131,8 @@ func TestCalibrationFindsSegments(t *testing.T) {
 
 // On a uniform path, half of the results predict the rest to within the noise.
 func TestCrossValidate(t *testing.T) {
-	h, err := crossValidate(newSample(measured(t, collectives.Uniform(7e-6, 12), "cross", []int{2, 4, 8, 16}, 0.02), record.NativeEngine, nil))
+	results := measured(t, collectives.Uniform(7e-6, 12), "cross", []int{2, 4, 8, 16}, 0.02)
+	h, err := crossValidate(newSample(results, record.NativeEngine, nil))
 	if err != nil {
 		t.Fatal(err)
 	}

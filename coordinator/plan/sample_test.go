@@ -59,7 +59,8 @@ func TestPlanExtendsOneTable(t *testing.T) {
 		}
 		alone := mustExtend(t, own)
 		predictions := alone.Designs[0].Series[0].Predictions
-		if got := sliceutil.Distinct(sliceutil.Map(predictions, func(p Prediction) int { return p.Nodes })); !slices.Equal(got, []int{2, 4, 8, 16, 32}) {
+		got := sliceutil.Distinct(sliceutil.Map(predictions, func(p Prediction) int { return p.Nodes }))
+		if !slices.Equal(got, []int{2, 4, 8, 16, 32}) {
 			t.Fatalf("counts %v", got)
 		}
 		for i, c := range scaling.Tables(own)[0].Cells {

@@ -15,7 +15,8 @@ func TestJUnitCasesAreUnique(t *testing.T) {
 		findings, uses := make([]record.Finding, 1+random.IntN(30)), map[[2]string]int{}
 		for i := range findings {
 			subjects := []string{"port", "port (n0)", "port (n0) 2", "link"}
-			f := record.Finding{ID: fmt.Sprint("id", random.IntN(3)), Node: fmt.Sprint("n", random.IntN(2)), Subject: subjects[random.IntN(4)]}
+			f := record.Finding{ID: fmt.Sprint("id", random.IntN(3)), Node: fmt.Sprint("n", random.IntN(2))}
+			f.Subject = subjects[random.IntN(len(subjects))]
 			findings[i] = f
 			uses[[2]string{f.ID, f.Subject}]++
 		}
