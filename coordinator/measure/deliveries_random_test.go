@@ -71,6 +71,10 @@ type deliveryTally struct {
 	faulty, healthy nodeCounts
 	accepted        int
 	minutes         []float64
+
+	wronged   int // acceptances in which a healthy node failed
+	leftAStep int // passes with a next step for the user
+	settled   int // acceptances that passed or named other traffic, within maxBusyMinutes
 }
 
 func newDeliveryTally() *deliveryTally {
@@ -84,6 +88,7 @@ func (n *deliveryTally) add(d *simcluster.Delivery, got *AcceptResult) (isExact 
 		isFaulty[simcluster.Host(node)] = d.IsFaulty(node)
 	}
 	isExact = true
+	failedBefore := n.healthy[accept.Failed]
 	for _, s := range got.Statuses() {
 		counts, want := n.healthy, accept.Passed
 		if isFaulty[s.Node] {
@@ -94,6 +99,9 @@ func (n *deliveryTally) add(d *simcluster.Delivery, got *AcceptResult) (isExact 
 	}
 	n.accepted += stats.Bit(got.OK())
 	n.minutes = append(n.minutes, got.Seconds/60)
+	n.wronged += stats.Bit(n.healthy[accept.Failed] > failedBefore)
+	n.leftAStep += stats.Bit(got.OK() && got.Conclusion.Next != "")
+	n.settled += stats.Bit(got.Seconds <= 60*maxBusyMinutes && (got.OK() || namesOtherTraffic(got.Report)))
 	return isExact
 }
 
@@ -110,7 +118,7 @@ type deliveryRow struct {
 	fabrics      []simcluster.Fabric
 	ports, nodes []int
 	plant        func(*siteAcceptance)
-	goals        []deliveryGoal // besides that no healthy node fails
+	goals        []deliveryGoal // besides that no healthy node fails; see maxWronged
 }
 
 func oneFault(kinds ...simcluster.FaultKind) func(*siteAcceptance) {
@@ -175,7 +183,7 @@ func deliveryRows() []deliveryRow {
 	nonBlocking, shared := all[:1], all[1:]
 	hgx, eight, upTo16 := []int{simcluster.HGXPorts}, []int{8}, []int{8, 16, 8}
 	unsteady := oneFault(simcluster.UnsteadyPort)
-	return []deliveryRow{
+	return append([]deliveryRow{
 		{"few-ports", 72, all, []int{1, 2}, upTo16, unsteady, []deliveryGoal{fewPass}},
 		{"unsteady", 60, all, hgx, upTo16, unsteady, []deliveryGoal{mostFail, verified}},
 		{"one-way", 12, all, hgx, eight, oneFault(simcluster.UnsteadySender, simcluster.UnsteadyReceiver), []deliveryGoal{fewPass}},
@@ -191,7 +199,7 @@ func deliveryRows() []deliveryRow {
 		{"long-rounds", 6, shared, hgx, eight, longRoundsOfARetest, []deliveryGoal{verified}},
 		{"uplink", 36, all, []int{1, simcluster.HGXPorts}, eight, uplinksInLongRounds(65, 150), []deliveryGoal{fewAccepted}},
 		{"burst", 24, all, hgx, eight, (*siteAcceptance).AddBurst, nil},
-	}
+	}, fabricRows()...)
 }
 
 // play adds the acceptance of one seed to a tally. A site states its oversubscription.
@@ -206,7 +214,7 @@ func (row *deliveryRow) play(t *testing.T, seed uint64, n *deliveryTally) (isExa
 	got := a.run(t)
 	isExact = n.add(&a.Delivery, got)
 	if !isExact || *seedCount == 1 {
-		t.Logf("statuses %s of %+v", statusLetters(got.Report), a.Delivery)
+		t.Logf("statuses %s after %.1f minutes of %+v", statusLetters(got.Report), got.Seconds/60, a.Delivery)
 	}
 	if *seedCount == 1 {
 		t.Log(screenOf(t, got.Report))
@@ -223,7 +231,6 @@ func TestTableOfDeliveries(t *testing.T) {
 		"| row | deliveries | faulty nodes: failed, unverified, passed | healthy nodes: the same | accepted | median minutes |",
 		"|---|--:|--:|--:|--:|--:|",
 	}
-	noneWronged := deliveryGoal{"no healthy node fails", func(n *deliveryTally) bool { return n.healthy[accept.Failed] == 0 }}
 	for _, row := range deliveryRows() {
 		t.Run(row.name, func(t *testing.T) {
 			n, count := newDeliveryTally(), cmp.Or(*seedCount, row.deliveries)
@@ -232,7 +239,12 @@ func TestTableOfDeliveries(t *testing.T) {
 			}
 			table = append(table,
 				fmt.Sprintf("| `%s` | %d | %s | %s | %d | %.1f |", row.name, count, n.faulty, n.healthy, n.accepted, stats.Median(n.minutes)))
-			for _, goal := range append(row.goals, noneWronged) {
+			t.Logf("%d acceptances failed a healthy node, %d passes left a step, and %d passed or named other traffic in time",
+				n.wronged, n.leftAStep, n.settled)
+			if n.wronged > row.maxWronged(len(n.minutes)) {
+				t.Errorf("missed the goal: a healthy node failed in %d acceptances", n.wronged)
+			}
+			for _, goal := range row.goals {
 				if !goal.isMet(n) {
 					t.Errorf("missed the goal: %s", goal.text)
 				}
