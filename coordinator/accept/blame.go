@@ -136,10 +136,7 @@ func (c *census) isOwnLink(f *record.Finding) bool {
 func (c *census) isSlowItself(f *record.Finding) bool {
 	switch {
 	case c.shared.has(f), f.Measured.OfPaths:
-		// The part is as fast as its peers, or it is slow only on some paths, as behind a slow uplink.
-		return false
-	case c.hasSharedLoss && f.Measured.Network && f.ID != findingid.Pairs:
-		// Who is behind the link that became slow is not known, and the later tests have few partners.
+		// The part is as fast as its peers, or the paths to its partners can explain it, as behind a slow uplink.
 		return false
 	case c.fit[f.Node] != measurable, c.busy[f.Node]:
 		// The test was not fair: the node is of another type, lacks a library, or runs another job.

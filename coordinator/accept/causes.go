@@ -344,6 +344,7 @@ func (in *Input) problemsOf(position map[string]int, others [][]record.Finding) 
 		if len(f.Nodes) > 0 {
 			known[identityOf(f)] = p
 		}
+		in.doubtNode(p)
 		in.locate(p)
 		out = append(out, p)
 	}

@@ -145,7 +145,6 @@ func (in *Input) newRetester(nodes []NodeReport, set []record.Finding) *retester
 		}
 	}
 	if in.Pairs != nil {
-		failsFabric := func(f record.Finding) bool { return f.Verdict == record.Fail && f.Node == "" }
 		t.shared = t.shared || slices.ContainsFunc(in.Pairs.Culprits, isSharedPart) || slices.ContainsFunc(in.Pairs.Fabric, failsFabric)
 	}
 	missedLimits := 0

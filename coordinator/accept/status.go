@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/coordinator/pairs"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -96,8 +95,6 @@ type census struct {
 	badSetup   map[string]bool // by node: it fails a check of the set-up that most nodes pass
 	noStandard map[string]bool // by pairsHeading: too few nodes to compare, and their typical pair is far below the limit
 	hasProfile bool
-
-	hasSharedLoss bool // of several pairs, in the long rounds
 }
 
 func (in *Input) takeCensus(r *Report) *census {
@@ -105,7 +102,6 @@ func (in *Input) takeCensus(r *Report) *census {
 	c.busy, c.badSetup, c.noStandard = map[string]bool{}, map[string]bool{}, map[string]bool{}
 	c.starting = map[string]bool{}
 	if in.Pairs != nil {
-		c.hasSharedLoss = slices.ContainsFunc(in.Pairs.Culprits, func(c pairs.Culprit) bool { return c.SharedLoss })
 		for _, lv := range in.Pairs.Levels {
 			c.noStandard[pairsHeading(lv.Direction)] = !lv.Relative && lv.Typical < (1-straggler.MaxNoiseShare)*lv.Absolute
 		}

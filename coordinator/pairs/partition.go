@@ -135,6 +135,7 @@ func (l *locator) findPartitionBy(rail int, slower bool) *partition {
 	if p.keepFastGroups(edges); len(p.members) > 1 {
 		p.complete = l.proposeGroupProbes(met, rail) && len(p.members) > 2
 	} else { // a few fast edges may cross a gap
+		l.proposeMeetings(met, rail)
 		p = &partition{rail: rail, group: cluster(edges), gapByGroups: map[indexPair]*gap{}}
 		if allPairs := len(edges) * (len(edges) - 1) / 2; !isAtLeastHalf(countEdges(edges), allPairs) {
 			return nil // with less than half of all pairs, chance produces groups
@@ -162,12 +163,30 @@ func (l *locator) findPartitionBy(rail int, slower bool) *partition {
 // proposeGroupProbes proposes pairs that show which components form a group, and reports whether none are needed.
 func (l *locator) proposeGroupProbes(met *components, rail int) bool {
 	pairs := met.pairsToMeasure()
-	if len(l.report.Together) == 0 { // otherwise the nodes are taken by another rail's pairs
-		for _, x := range pairs {
-			l.report.Together = append(l.report.Together, l.t.probe(x[0], x[1], max(rail, 0), l.lv.Direction))
-		}
-	}
+	l.proposeRound(pairs, rail)
 	return len(pairs) == 0
+}
+
+// proposeMeetings pairs the nodes that were slow with every partner with each other, because the rounds need not pair those of a
+// small leaf. Behind one slow uplink they are then fast, and form a group. Faulty nodes stay slow.
+func (l *locator) proposeMeetings(met *components, rail int) {
+	isSlowWithAll := func(component []int) bool { return len(component) == 1 && len(met.edges[component[0]]) > 0 }
+	slow := slices.Concat(sliceutil.Filter(met.members, isSlowWithAll)...)
+	if isMost(len(slow), len(met.of)) { // then no node is blamed
+		return
+	}
+	haveNotMet := func(a, b int) bool { return met.between(met.of[a], met.of[b]) == 0 }
+	l.proposeRound(match(slow, haveNotMet), rail)
+}
+
+// proposeRound proposes disjoint pairs, unless the nodes are taken by another rail's.
+func (l *locator) proposeRound(round [][2]int, rail int) {
+	if len(l.report.Together) > 0 {
+		return
+	}
+	for _, x := range round {
+		l.report.Together = append(l.report.Together, l.t.probe(x[0], x[1], max(rail, 0), l.lv.Direction))
+	}
 }
 
 // maxGapProbes is the number of routes across a gap that are measured again, alone.
