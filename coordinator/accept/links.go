@@ -37,7 +37,9 @@ func (in *Input) hasSlowLinks() bool {
 		return false
 	}
 	isOutsideANode := func(c pairs.Culprit) bool { return !isPortOrNode(&c) }
-	return slices.ContainsFunc(in.Pairs.Culprits, isOutsideANode) || slices.ContainsFunc(in.Pairs.Fabric, failsFabric)
+	failsOnNCCL := func(f record.Finding) bool { return f.ID == findingid.NCCL && f.Measured.Network && failsFabric(f) }
+	return slices.ContainsFunc(in.Pairs.Culprits, isOutsideANode) || slices.ContainsFunc(in.Pairs.Fabric, failsFabric) ||
+		slices.ContainsFunc(in.Findings, failsOnNCCL)
 }
 
 func failsFabric(f record.Finding) bool { return f.Verdict == record.Fail && f.Node == "" }

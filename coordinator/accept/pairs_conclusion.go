@@ -128,7 +128,10 @@ func (in *Input) openPairs() (findings, next string) {
 		return "none", ""
 	}
 	o := in.Pairs.Open
-	return textfmt.OneLine("unknown: " + o.String()), textfmt.OneLine("measure " + o.Slowest.Name + " again, alone")
+	if len(o.ToRepeat) > 0 { // the budget ran out, or the results are saved
+		next = textfmt.OneLine("measure " + o.Slowest.Name + " again, alone")
+	}
+	return textfmt.OneLine("unknown: " + o.String()), next
 }
 
 // speedsInvalid follows every report of wrong data.

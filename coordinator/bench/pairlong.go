@@ -19,7 +19,7 @@ func LongTime(usual time.Duration) time.Duration {
 
 // longRoundsFor returns the number of long rounds that the user or the report asks for.
 func (p *PairRounds) longRoundsFor(r *pairs.Report) int {
-	if p.NoLongRounds {
+	if p.NoLongRounds || r.HasOtherTraffic {
 		return 0
 	}
 	return max(p.LongRounds, r.LongRounds())

@@ -19,7 +19,7 @@ const suspectsLeft = "the time budget ran out before all suspects were measured 
 // shared links, those that settle the suspects, the slow parts again in host memory, and long rounds. It returns the final
 // table and report, and all results.
 func (p *PairRounds) Refine(ctx context.Context, all []record.Result) (*pairs.Table, *pairs.Report, []record.Result, error) {
-	all, surveyErr := p.survey(ctx, all)
+	all, surveyErr := p.survey(ctx, pairs.Survey, all)
 	if surveyErr == nil {
 		all, surveyErr = p.repeatStalled(ctx, all)
 	}
@@ -27,6 +27,9 @@ func (p *PairRounds) Refine(ctx context.Context, all []record.Result) (*pairs.Ta
 		p.Deadline = time.Time{} // only judge what there is
 	}
 	t, r, all, err := p.settle(ctx, all)
+	if surveyErr == nil && err == nil {
+		t, r, all, err = p.followUp(ctx, t, r, all)
+	}
 	if errors.Is(surveyErr, ErrBudget) && r != nil {
 		r.Notes = append(r.Notes, "the time budget ran out before slow rounds and shared links were examined")
 	} else {
@@ -43,6 +46,59 @@ func (p *PairRounds) Refine(ctx context.Context, all []record.Result) (*pairs.Ta
 		return t, r, all, nil
 	}
 	return p.measureLongRounds(ctx, all)
+}
+
+// followUp measures what a settled report leaves open, and settles again: slow ports beside other traffic, or pairs just below the limit.
+func (p *PairRounds) followUp(
+	ctx context.Context, t *pairs.Table, r *pairs.Report, all []record.Result,
+) (*pairs.Table, *pairs.Report, []record.Result, error) {
+	var err error
+	settled := len(all)
+	if r.HasOtherTraffic {
+		all, err = p.survey(ctx, pairs.SurveyBesideTraffic, all)
+	} else {
+		all, err = p.repeatOpenPairs(ctx, r, all)
+	}
+	if errors.Is(err, ErrBudget) { // what was measured is judged
+		err = nil
+	}
+	if err != nil || len(all) == settled {
+		return t, r, all, err
+	}
+	return p.settle(ctx, all)
+}
+
+// openPairsShare is the part of the remaining budget that open pairs may take (our choice). Later stages need the rest.
+const openPairsShare = 0.25
+
+// repeatOpenPairs repeats the pairs that noise may have put just below the limit, so that a pass leaves nothing to do.
+func (p *PairRounds) repeatOpenPairs(ctx context.Context, r *pairs.Report, all []record.Result) ([]record.Result, error) {
+	until := time.Now().Add(time.Duration(openPairsShare * float64(time.Until(p.Deadline))))
+	for try := range pairs.MaxOpenRepeats {
+		rounds := r.OpenRounds(try == 0)
+		if rounds == nil {
+			break
+		}
+		for i, round := range rounds {
+			if time.Now().After(until) {
+				return all, ErrBudget
+			}
+			res, err := p.measurePairs(ctx, sliceutil.Map(round, pairOf), directionsOf(round[0].Direction)[0], len(all)+len(rounds)-i)
+			if err != nil {
+				return all, err
+			}
+			all = append(slices.Clip(all), res...)
+		}
+		var err error
+		if _, r, err = p.judge(all); err != nil {
+			return all, err
+		}
+	}
+	return all, nil
+}
+
+func pairOf(probe pairs.Probe) record.Pair {
+	return record.Pair{A: probe.A, B: probe.B, Rail: probe.Rail}
 }
 
 // maxStallRepeats gives a test that stalled as many tries as a slow path gets.
@@ -88,7 +144,7 @@ func (p *PairRounds) probeInHost(ctx context.Context, probes []pairs.Probe, all 
 		if time.Now().After(p.Deadline) || !p.tester().inGPU {
 			break
 		}
-		pair, d := []record.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}, directionsOf(probe.Direction)[0]
+		pair, d := []record.Pair{pairOf(probe)}, directionsOf(probe.Direction)[0]
 		expected := len(all) + 2*(len(probes)-i)
 		inHost, err := p.measureInHost(ctx, pair, d, expected)
 		if err != nil {
@@ -131,15 +187,18 @@ func directionsOf(w pairs.Direction) []Direction {
 	return []Direction{Forward, Reverse}
 }
 
-// survey adds the measurements of [pairs.Survey] to all.
-func (p *PairRounds) survey(ctx context.Context, all []record.Result) ([]record.Result, error) {
+// A surveyFunc is [pairs.Survey] or its like.
+type surveyFunc func(*pairs.Table, pairs.Limits, pairs.MeasureFunc) error
+
+// survey adds the measurements of a survey to all.
+func (p *PairRounds) survey(ctx context.Context, run surveyFunc, all []record.Result) ([]record.Result, error) {
 	t, _, err := pairs.FromResults(all)
 	if err != nil {
 		return all, err
 	}
 	t.Leaf = p.Leaf
 	kind := pairs.KindOf(all)
-	err = pairs.Survey(t, p.Limits(kind.Link, kind.Memory), func(round [][2]int, w pairs.Direction) error {
+	err = run(t, p.Limits(kind.Link, kind.Memory), func(round [][2]int, w pairs.Direction) error {
 		for _, d := range directionsOf(w) {
 			if time.Now().After(p.Deadline) {
 				return ErrBudget
@@ -152,7 +211,8 @@ func (p *PairRounds) survey(ctx context.Context, all []record.Result) ([]record.
 		}
 		longer, _, err := pairs.FromResults(all)
 		if err == nil {
-			t.Bandwidth = longer.Bandwidth
+			longer.Leaf = t.Leaf
+			*t = *longer
 		}
 		return err
 	})
@@ -170,7 +230,7 @@ func (p *PairRounds) settle(ctx context.Context, all []record.Result) (*pairs.Ta
 		}
 		var round []record.Pair
 		for _, probe := range r.Together {
-			if x := (record.Pair{A: probe.A, B: probe.B, Rail: probe.Rail}); !asked[x] {
+			if x := pairOf(probe); !asked[x] {
 				round, asked[x] = append(round, x), true
 			}
 		}
@@ -192,7 +252,7 @@ func (p *PairRounds) settle(ctx context.Context, all []record.Result) (*pairs.Ta
 				return t, r, all, nil
 			}
 			d := directionsOf(probe.Direction)[0]
-			res, err := p.measurePairs(ctx, []record.Pair{{A: probe.A, B: probe.B, Rail: probe.Rail}}, d, len(all)+len(r.Next))
+			res, err := p.measurePairs(ctx, []record.Pair{pairOf(probe)}, d, len(all)+len(r.Next))
 			if err != nil {
 				return t, r, all, err
 			}

@@ -84,6 +84,9 @@ func (a *acceptRun) notFailed(members []cluster.Member) []cluster.Member {
 // collectiveStage measures collectives between the nodes that have not failed. NCCL is first, because jobs use it
 // and the time budget may end.
 func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
+	if a.hasOtherTraffic() {
+		return nil, &skipError{"other traffic would disturb them too", false}
+	}
 	good := a.notFailed(members)
 	if n := len(members) - len(good); n > 0 {
 		fmt.Fprintf(a.Errs, "collectives: excluding %s that failed\n", textfmt.Count(n, "node"))

@@ -150,7 +150,7 @@ var errNamedNodesFailed = errors.New("no node of --only can pass")
 
 // reviewLineup is called between the stages. It returns why the remaining ones are pointless, or nil.
 func (a *acceptRun) reviewLineup(ctx context.Context) error {
-	if a.lineup == nil {
+	if a.lineup == nil || a.hasOtherTraffic() { // it would reach other partners too
 		return nil
 	}
 	if len(a.busy) > 0 { // in a running cluster, trying a few spares at a time would not find the idle ones

@@ -81,6 +81,11 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	return nil, a.pathError(nativeInHost, err)
 }
 
+// hasOtherTraffic reports whether the pair stage has found it. No node can pass then.
+func (a *acceptRun) hasOtherTraffic() bool {
+	return a.input.Pairs != nil && a.input.Pairs.HasOtherTraffic
+}
+
 // pairPath returns the path of the main pair test. Without RC queue pairs, as on EFA and Slingshot, only NCCL reaches
 // the fabric.
 func (a *acceptRun) pairPath(members []cluster.Member) dataPath {

@@ -35,7 +35,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 		default:
 			r = t.judgeWithLineRate(l)
 		}
-		if t.canShowUnsteady() {
+		if t.canShowUnsteady() && !r.HasOtherTraffic { // beside it, every port is slow at times
 			r = t.withUnsteady(r, l)
 		}
 		t.namePorts(r)

@@ -60,7 +60,7 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 		a, b := t.leaf(s.A), t.leaf(s.B)
 		return gapOf(c.partitions, s.A, s.B, s.Rail) != nil || len(slow) > 0 && slow[leafPairOf(a, b)]
 	})
-	c.state = classifyUnits(c.observed, c.slow())
+	c.state = c.classify()
 	if !lv.Relative {
 		c.markPortsAtTheLimit()
 	}
@@ -104,7 +104,7 @@ func (l *locator) flagNarrowMisses() {
 		return
 	}
 	l.onlyApart = false
-	for u, s := range classifyUnits(l.observed, l.slow()) {
+	for u, s := range l.classify() {
 		if l.state[u] == good {
 			l.state[u] = s
 		}

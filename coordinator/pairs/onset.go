@@ -12,9 +12,10 @@ const onsetShare = 0.8
 
 // SlowedMidway returns the nodes with a port that was fast and then stayed slow, if the report leaves a node in doubt.
 // Earlier and later rounds then contradict each other, and only repeating all of them tells. It returns nil if the
-// nodes share a machine, whose other load explains it, or if a port is unsteady: a new start would discard that evidence.
+// nodes share a machine, or the network has other traffic, which explains it; or if a port is unsteady: a new start
+// would discard that evidence.
 func (r *Report) SlowedMidway(t *Table) (nodes []string) {
-	if t.OneMachine || !r.leavesDoubt(t) || r.HasUnsteady() {
+	if t.OneMachine || !r.leavesDoubt(t) || r.HasUnsteady() || r.HasOtherTraffic {
 		return nil
 	}
 	type port struct {

@@ -2,6 +2,7 @@ package pairs
 
 import (
 	"fmt"
+	"slices"
 
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
@@ -14,6 +15,9 @@ type OpenPairs struct {
 	Slowest Probe
 	GBps    float64 // of the slowest
 	Slow    float64 // the threshold that it misses, in GB/s
+
+	// ToRepeat are their routes that have not been measured alone as often as a slow path would be.
+	ToRepeat []Probe
 }
 
 // String names the slowest pair and counts the others.
@@ -26,6 +30,34 @@ func (o *OpenPairs) String() string {
 	return text
 }
 
+// MaxOpenRepeats is how often an open pair is repeated: once beside others, which settles nearly all, and then alone.
+const MaxOpenRepeats = 1 + confirmations
+
+// OpenRounds returns the next repeats of the open pairs. The probes of a round have one direction, and no node or link in common.
+func (r *Report) OpenRounds(isFirst bool) (rounds [][]Probe) {
+	if r.Open == nil || len(r.Culprits) > 0 { // there is a next step anyway
+		return nil
+	}
+	size := len(r.Open.ToRepeat)
+	switch {
+	case !isFirst:
+		size = 1
+	case r.Sharing != nil:
+		size = r.Sharing.LightPairs
+	}
+	for _, p := range r.Open.ToRepeat {
+		conflicts := func(q Probe) bool {
+			return q.Direction != p.Direction || q.A == p.A || q.A == p.B || q.B == p.A || q.B == p.B
+		}
+		i := slices.IndexFunc(rounds, func(round []Probe) bool { return len(round) < size && !slices.ContainsFunc(round, conflicts) })
+		if i < 0 {
+			i, rounds = len(rounds), append(rounds, nil)
+		}
+		rounds[i] = append(rounds[i], p)
+	}
+	return rounds
+}
+
 // noteOpenPairs adds the open routes of c to r.Open. seen holds the pairs that are counted already.
 func (r *Report) noteOpenPairs(c *locator, seen map[indexPair]bool) {
 	for _, o := range c.openRoutes {
@@ -34,6 +66,9 @@ func (r *Report) noteOpenPairs(c *locator, seen map[indexPair]bool) {
 		}
 		if r.Open.Count == 0 || o.value()/c.lv.Slow < r.Open.GBps/r.Open.Slow {
 			r.Open.Slowest, r.Open.GBps, r.Open.Slow = c.t.probe(o.a, o.b, o.rail, c.lv.Direction), o.value(), c.lv.Slow
+		}
+		if o.timesAlone < confirmations {
+			r.Open.ToRepeat = append(r.Open.ToRepeat, c.t.probe(o.a, o.b, o.rail, c.lv.Direction))
 		}
 		seen[pairOf(o.a, o.b)] = true
 		r.Open.Count = len(seen)

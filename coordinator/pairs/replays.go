@@ -198,6 +198,11 @@ func (t *Table) cutOff(lost, rail []transfer) []transfer {
 	return sliceutil.Filter(lost, func(x transfer) bool { return part[x.first.A] != part[x.first.B] })
 }
 
+// timeOf returns for how long a test counts.
+func (t *Table) timeOf(test int) time.Duration {
+	return max(minTestTime, min(maxTestTime, t.began[test].Sub(t.began[test-1])))
+}
+
 // duration returns the time around a spell in which no test showed a transfer fast that was slow during it. A series may avoid an
 // uplink, so it shows only the end of a loss of all pairs, or of one that a single replay has seen.
 func (t *Table) duration(lost, rail []transfer) (d time.Duration) {
@@ -221,7 +226,7 @@ func (t *Table) duration(lost, rail []transfer) (d time.Duration) {
 	for _, test := range testsOf(t.Long) {
 		switch n := test[0].Test; {
 		case from <= n && n <= to || !slices.ContainsFunc(test, isFast):
-			d += max(minTestTime, min(maxTestTime, t.began[n].Sub(t.began[n-1])))
+			d += t.timeOf(n)
 		case n > to:
 			return d
 		default:

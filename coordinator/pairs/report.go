@@ -100,6 +100,8 @@ type Report struct {
 	Open    *OpenPairs          `json:"-"`                          // nil if there are none
 	Busy    conclusion.BusyCPUs `json:"-"`
 
+	HasOtherTraffic bool `json:"-"` // it keeps all nodes from passing; Fabric has its finding
+
 	HasOpenLoss bool   `json:"-"` // something is slower than at first, but not yet for long enough
 	needs       needs  // see Search
 	slowLater   bool   // a part was slow only in a later test

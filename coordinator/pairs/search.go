@@ -49,6 +49,7 @@ type Search struct {
 // Next returns what to measure before the table is judged again, or nil if r is final.
 func (s *Search) Next(t *Table, r *Report) (steps []LongStep) {
 	switch left := min(seriesRounds+LongPartners, max(s.LongRounds, r.LongRounds())-s.done); {
+	case r.HasOtherTraffic:
 	case r.HasOpenLoss && s.replays < maxReplays:
 		s.replays++
 		return s.replay(t, LongPartners)

@@ -228,6 +228,9 @@ func (s *Sharing) finding() record.Finding {
 
 // judgeFabric judges the nodes without the effect of shared links, and reports those links separately.
 func (t *Table) judgeFabric(l Limits) (r *Report) {
+	if r = t.judgeBesideTraffic(l); r != nil {
+		return r
+	}
 	c := t.findContention()
 	if c == nil {
 		r = t.judge(l)

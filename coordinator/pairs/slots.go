@@ -2,6 +2,7 @@ package pairs
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 
 	"busbw/reports/record"
@@ -47,16 +48,27 @@ func (t *Table) railsByLimit(l Limits) (groups []likeRails) {
 	return groups
 }
 
-// judge compares only the rails that have the same limits. A node is good if it is so on all.
-func (t *Table) judge(l Limits) (r *Report) {
-	groups := t.railsByLimit(l)
-	for _, g := range groups {
-		view := *t
-		if len(groups) > 1 {
-			view.onlyRails = g.rails
-			view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool { return slices.Contains(g.rails, s.Rail) })
+// viewsOfLikeRails yields a table for each group of rails that have the same limits, and those.
+func (t *Table) viewsOfLikeRails(l Limits) iter.Seq2[*Table, Limits] {
+	return func(yield func(*Table, Limits) bool) {
+		groups := t.railsByLimit(l)
+		for _, g := range groups {
+			view, own := *t, l
+			if len(groups) > 1 {
+				view.onlyRails = g.rails
+				view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool { return slices.Contains(g.rails, s.Rail) })
+			}
+			own.GBps, own.BothGBps, own.Source = g.limits.GBps, g.limits.BothGBps, g.limits.Source
+			if !yield(&view, own) {
+				return
+			}
 		}
-		l.GBps, l.BothGBps, l.Source = g.limits.GBps, g.limits.BothGBps, g.limits.Source
+	}
+}
+
+// judge compares only the rails that have the same limits. A node is good if it is so on all.
+func (t *Table) judge(limits Limits) (r *Report) {
+	for view, l := range t.viewsOfLikeRails(limits) {
 		own := view.judgeLikeRails(l)
 		for i := range own.Culprits {
 			if c := &own.Culprits[i]; c.Rails == nil {
@@ -77,6 +89,9 @@ func (r *Report) merge(other *Report) {
 	r.Levels, r.Culprits = append(r.Levels, other.Levels...), append(r.Culprits, other.Culprits...)
 	r.Good = sliceutil.Filter(r.Good, func(node string) bool { return slices.Contains(other.Good, node) })
 	r.Next, r.Notes = append(r.Next, other.Next...), sliceutil.Distinct(append(r.Notes, other.Notes...))
+	if r.Open != nil && other.Open != nil {
+		r.Open.ToRepeat = append(r.Open.ToRepeat, other.Open.ToRepeat...)
+	}
 	r.Doubt, r.Open = cmp.Or(r.Doubt, other.Doubt), cmp.Or(r.Open, other.Open)
 	if len(r.Together) == 0 { // the pairs of one round must be disjoint
 		r.Together = other.Together

@@ -29,8 +29,8 @@ type survey struct {
 
 // Survey adds the measurements by which [Judge] tells shared links from slow nodes. It measures some slow pairs
 // alone, and repeats their round. If they are slow only together, it measures each port without contention, and
-// searches for the groups that share an uplink. Otherwise it repeats the rounds that other load may have slowed. It
-// returns the first error of measure or Judge.
+// searches for the groups that share an uplink. If they are slow alone too, it looks for other traffic. Otherwise it repeats
+// the rounds that a burst may have slowed. It returns the first error of measure or Judge.
 func Survey(t *Table, l Limits, measure MeasureFunc) error {
 	if t.OneMachine || len(t.Nodes) < 2*minWitnesses {
 		return nil
@@ -44,6 +44,9 @@ func Survey(t *Table, l Limits, measure MeasureFunc) error {
 		return err
 	}
 	if err := s.measureWitnesses(l); err != nil {
+		return err
+	}
+	if hasTraffic, err := s.findTraffic(l); err != nil || hasTraffic {
 		return err
 	}
 	if err := s.repeatSlowRounds(l); err != nil {
