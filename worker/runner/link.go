@@ -3,6 +3,7 @@ package runner
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"time"
 
@@ -143,9 +144,15 @@ func warmUpPair(p pairRunner, t *rdma.Test, count int, seconds float64) (out lau
 	return out, nil
 }
 
-// needsRound reports whether a test of the given seconds goes on. Reaching minPairRounds may take up to ten times as long.
-func needsRound(rounds int, spent time.Duration, seconds float64) bool {
-	return spent < toDuration(seconds) || rounds < minPairRounds && spent < toDuration(10*seconds+1)
+// needsRound reports whether a test goes on until it has timed the given seconds, in minPairRounds. That may take up to ten times as long.
+func needsRound(rounds int, timed, elapsed time.Duration, seconds float64) bool {
+	return (timed < toDuration(seconds) || rounds < minPairRounds) && elapsed < toDuration(10*seconds+1)
+}
+
+// timeOfRound returns what a round of a bandwidth test has timed. Only that counts toward the length of the test: a stall between
+// two rounds is in no result, and would end the test before it has seen another.
+func timeOfRound(per float64, messages int) time.Duration {
+	return time.Duration(math.Round(per * float64(messages) * float64(time.Second)))
 }
 
 // timePair warms up, and then runs rounds for the given time. It keeps a uniform random sample of at most maxPairSamples times.
@@ -154,10 +161,16 @@ func timePair(p pairRunner, t rdma.Test, count int, seconds float64) (launch.Pai
 	if err != nil {
 		return out, err
 	}
-	for rounds, began := 0, time.Now(); needsRound(rounds, time.Since(began), seconds); rounds++ {
+	var timed time.Duration
+	for rounds, began := 0, time.Now(); needsRound(rounds, timed, time.Since(began), seconds); rounds++ {
 		times, err := p.Run(t)
 		if err != nil {
 			return out, err
+		}
+		if t.Latency { // each message has its own time, which may be half of what it took
+			timed = time.Since(began)
+		} else {
+			timed += timeOfRound(times[0], t.Count)
 		}
 		for i, s := range times {
 			if seen := rounds*len(times) + i; seen < maxPairSamples {

@@ -66,11 +66,12 @@ func TestRoundsOfALinkTestFillItsTime(t *testing.T) {
 		"just within that": {2, 6999 * time.Millisecond, 4},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := &scriptedPair{seconds: []float64{0.25}, after: func(int) { time.Sleep(c.round) }}
+			per := c.round.Seconds() / 5
+			p := &scriptedPair{seconds: []float64{per}, after: func(int) { time.Sleep(c.round) }}
 			got, err := timePair(p, rdma.Test{}, 5, c.seconds)
 			must(t, err)
 			expectKnown(t, name, got,
-				launch.PairTimes{Seconds: slices.Repeat([]float64{0.25}, c.want), Messages: 5 * c.want, Warmup: 10, Settled: true})
+				launch.PairTimes{Seconds: slices.Repeat([]float64{per}, c.want), Messages: 5 * c.want, Warmup: 10, Settled: true})
 		})
 	}
 	expectKnown(t, "mean", []float64{mean(nil), mean([]float64{3}), mean([]float64{1, 2, 9})}, []float64{0, 3, 4})

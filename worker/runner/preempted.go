@@ -76,8 +76,9 @@ func timeUnspoiled(p streamer, t rdma.Test, seconds float64) (launch.PairTimes, 
 		return out, err
 	}
 	var spoiled spoiledRounds
+	var timed time.Duration
 	usual := t.Count
-	for began := time.Now(); needsRound(len(out.Seconds), time.Since(began)-spoiled.spent, seconds); {
+	for began := time.Now(); needsRound(len(out.Seconds), timed, time.Since(began)-spoiled.spent, seconds); {
 		start := time.Now()
 		times, err := p.Run(t)
 		if err != nil {
@@ -85,6 +86,7 @@ func timeUnspoiled(p streamer, t rdma.Test, seconds float64) (launch.PairTimes, 
 		}
 		if !p.Preemption().Spoils() {
 			out.Seconds, out.Messages = append(out.Seconds, times[0]), out.Messages+t.Count
+			timed += timeOfRound(times[0], t.Count)
 			continue
 		}
 		spoiled.add(p.Preemption(), t.Count, time.Since(start))

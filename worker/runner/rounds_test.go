@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"busbw/rdma"
@@ -50,10 +51,32 @@ func TestKnownRoundsOfAStream(t *testing.T) {
 		run.stopping.Store(rounds == 14)
 	}}
 	err := run.send(p, func() time.Duration { return time.Duration(len(p.counts)) * 100 * time.Second })
-	const want = "[1 4 16 50 50 100] 3 71 [1 1 1 1 1 1 1 1]"
+	const want = "[1 4 16 50 50 100] 3 71 [1 1 1 1 1 1 1 1 1]" // 50 s, and 100 s eight times
 	if got := fmt.Sprint(p.counts[:6], slices.Index(warm, true), run.warmup, run.seconds); err != nil || got != want {
 		t.Errorf("messages, rounds until warm, warm-up and times are %s, want %s; %v", got, want, err)
 	}
+}
+
+// A port that stalls between two rounds must not use up the time of its test, which would then miss all stalls.
+func TestStallBetweenRoundsIsNotTimed(t *testing.T) {
+	const per, length, stall = 1e-4, 50 * time.Millisecond, 30 * time.Millisecond
+	synctest.Test(t, func(t *testing.T) {
+		run := &streamRun{length: length, warm: make(chan struct{}), timed: make(chan struct{})}
+		began, p := time.Now(), &scriptedPair{seconds: []float64{per}}
+		p.after = func(rounds int) {
+			time.Sleep(toDuration(per*float64(p.counts[rounds-1])) + stall)
+			run.timing.Store(isClosed(run.warm))
+			run.stopping.Store(isClosed(run.timed))
+		}
+		must(t, run.send(p, func() time.Duration { return time.Since(began) }))
+		link, err := timePair(p, rdma.Test{}, 20, length.Seconds())
+		must(t, err)
+		loopback, err := timeUnspoiled(p, rdma.Test{}, 1)
+		must(t, err)
+		if run.messages < 500 || link.Messages != 500 || loopback.Messages != 10_000 {
+			t.Errorf("%d, %d and %d messages were timed; want 500 or more, 500 and 10000", run.messages, link.Messages, loopback.Messages)
+		}
+	})
 }
 
 func TestLatencySamplesSpanTheTest(t *testing.T) {

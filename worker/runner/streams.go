@@ -57,8 +57,8 @@ func (s *streamRun) send(p streamer, now func() time.Duration) error {
 	t := s.test
 	t.Count = 1
 	var warm, timed bool
-	var spent time.Duration
-	per := math.Inf(1) // seconds of a message
+	var spent time.Duration // in the timed rounds
+	per := math.Inf(1)      // seconds of a message
 	for !s.stopping.Load() {
 		counts, began := s.timing.Load() && !timed, now()
 		times, err := p.Run(t)
@@ -74,7 +74,7 @@ func (s *streamRun) send(p streamer, now func() time.Duration) error {
 		case counts:
 			s.seconds = append(s.seconds, times[0])
 			s.total, s.messages = s.total+times[0]*float64(t.Count), s.messages+t.Count
-			spent += now() - began
+			spent += timeOfRound(times[0], t.Count)
 			timed = s.isEnough(spent)
 		case !timed:
 			s.warmup += t.Count
