@@ -375,6 +375,9 @@ func (in *Input) unpairedFindings(node string, fs []record.Finding) (out []recor
 			f.Got = "not completed: " + cmp.Or(s.Why, "reason unknown")
 		} else if in.Pairs != nil {
 			f.Got = cmp.Or(in.Pairs.Doubt, "not all of its ports were fast with a healthy partner")
+			if in.Pairs.HasOtherTraffic {
+				f.Remedy = pairs.TrafficRemedy
+			}
 		}
 		out = append(out, f)
 	}

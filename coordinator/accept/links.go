@@ -37,7 +37,7 @@ func (in *Input) hasSlowLinks() bool {
 		return false
 	}
 	isOutsideANode := func(c pairs.Culprit) bool { return !isPortOrNode(&c) }
-	failsOnNCCL := func(f record.Finding) bool { return f.ID == findingid.NCCL && f.Measured.Network && failsFabric(f) }
+	failsOnNCCL := func(f record.Finding) bool { return f.ID == findingid.NCCL && failsFabric(f) }
 	return slices.ContainsFunc(in.Pairs.Culprits, isOutsideANode) || slices.ContainsFunc(in.Pairs.Fabric, failsFabric) ||
 		slices.ContainsFunc(in.Findings, failsOnNCCL)
 }

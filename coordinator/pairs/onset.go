@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // onsetShare is the share of a port's earlier bandwidth below which it has slowed down (our choice). It is far outside the noise
@@ -15,14 +16,17 @@ const onsetShare = 0.8
 // nodes share a machine, or the network has other traffic, which explains it; or if a port is unsteady: a new start
 // would discard that evidence.
 func (r *Report) SlowedMidway(t *Table) (nodes []string) {
-	if t.OneMachine || !r.leavesDoubt(t) || r.HasUnsteady() || r.HasOtherTraffic {
+	if t.OneMachine || r.HasUnsteady() || r.HasOtherTraffic {
+		return nil
+	}
+	if len(r.Culprits) == 0 && !r.leavesDoubt(t) {
 		return nil
 	}
 	type port struct {
 		node, rail int
 		direction  Direction
 	}
-	type course struct {
+	type history struct {
 		best     [numSides]float64 // a port that always sends slowly has not slowed down
 		partners []int             // with which it has been slow since it was last fast
 	}
@@ -36,7 +40,7 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 			}
 		}
 	}
-	courses := map[port]course{}
+	courses := map[port]history{}
 	for _, s := range t.Bandwidth {
 		for end, ends := range [][2]int{{s.A, s.B}, {s.B, s.A}} {
 			at, partner := port{ends[0], s.Rail, s.Direction}, ends[1]
@@ -57,13 +61,24 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 		}
 	}
 	slices.Sort(nodes)
-	return slices.Compact(nodes)
+	if nodes = slices.Compact(nodes); !r.leavesDoubt(t) && !r.haveFailedTogether(nodes) {
+		return nil
+	}
+	return nodes
 }
 
 // Unfinished withdraws what only all rounds could show: that a node is healthy, and that every pair, or every pair of a leaf, is slow.
 func (r *Report) Unfinished() {
 	r.Good, r.Doubt = nil, "the pair tests did not finish"
 	r.Culprits = slices.DeleteFunc(r.Culprits, func(c Culprit) bool { return c.Kind == All || c.Kind == Leaf })
+}
+
+// haveFailedTogether reports whether several of the nodes that slowed down fail. They may share an uplink, and have not met since.
+func (r *Report) haveFailedTogether(slowed []string) bool {
+	fails := func(node string) bool {
+		return slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.isInOneNode() && c.Nodes[0] == node })
+	}
+	return sliceutil.Count(slowed, fails) >= minWitnesses
 }
 
 // leavesDoubt reports whether a node has neither passed nor failed, or a part is only suspected.

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/straggler"
 )
 
 // Other traffic on the uplinks leaves each port fast within its leaf. Pairs across leaves are slow even alone, unlike those that share
@@ -66,15 +67,30 @@ func (t *Table) slowLimits(l Limits) (limit [2][]float64) {
 	limit = [2][]float64{make([]float64, t.Rails), make([]float64, t.Rails)}
 	for view, l := range t.viewsOfLikeRails(l) {
 		for _, w := range directions() {
-			lv, _ := view.findLevel(w, l) // without samples, no limit is needed
+			lv, ok := view.findLevel(w, l)
+			if !ok {
+				continue
+			}
+			gbps := max(lv.Slow, lv.Absolute)
+			if lv.Absolute == 0 && t.streamed { // the traffic widens the level's margin, but RDMA ports have a clear peak
+				gbps = max(gbps, view.limitOfPeaks(w))
+			}
 			for rail := range t.Rails {
 				if lv.HasRail(rail) {
-					limit[w][rail] = max(limit[w][rail], lv.Slow, lv.Absolute)
+					limit[w][rail] = gbps
 				}
 			}
 		}
 	}
 	return limit
+}
+
+// limitOfPeaks returns the GB/s below which a port's best sample would be slow against those of the others.
+func (t *Table) limitOfPeaks(w Direction) float64 {
+	samples := sliceutil.Filter(t.Bandwidth, func(s Sample) bool { return s.Direction == w })
+	peaks := sliceutil.Filter(t.bestOfUnits([]roundTest{{samples: samples}}), func(gbps float64) bool { return gbps > 0 })
+	typical := median(peaks)
+	return typical * (1 - straggler.PairBandwidth.NoisyMargin(stdDev(peaks, typical)/typical))
 }
 
 func (x *traffic) isSlow(s Sample) bool { return s.Value < x.limit[s.Direction][s.Rail] }
@@ -106,8 +122,9 @@ func (x *traffic) repeats(samples []Sample) (differ tally) {
 // isRuledOut reports whether the slow pairs are fast alone, or lose the same each time. Only a clear case needs no repeats.
 func (x *traffic) isRuledOut() bool {
 	const enoughTests = 2 * minPattern * confirmations // in both directions
-	isFastAlone := len(x.alone) > 0 && !isOften(sliceutil.Count(x.alone, x.isSlow), len(x.alone))
-	return isFastAlone || isSteady(valuesOf(x.slow)) || len(testsOf(x.alone)) >= enoughTests && !x.variesAlone()
+	tests := len(testsOf(x.alone))
+	isFastAlone := tests >= confirmations && !isOften(sliceutil.Count(x.alone, x.isSlow), len(x.alone))
+	return isFastAlone || isSteady(valuesOf(x.slow)) || tests >= enoughTests && !x.variesAlone()
 }
 
 // variesAlone reports whether half of the tests alone were slow, often by another amount than before.
