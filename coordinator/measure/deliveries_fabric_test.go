@@ -3,7 +3,9 @@ package measure
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"busbw/coordinator/accept"
@@ -87,4 +89,52 @@ func otherTraffic(a *siteAcceptance) {
 func cableBesideOtherTraffic(a *siteAcceptance) {
 	a.AddOtherTraffic()
 	a.AddFault(simcluster.BadCable)
+}
+
+func TestSlowUplinkFailsNoNodeInALaterTest(t *testing.T) {
+	for name, c := range map[string]struct{ nodes, leaf, behind int }{"pairs on NCCL": {6, 4, 5}, "blocks": {12, 3, 6}} {
+		if testing.Short() && c.nodes > 8 {
+			continue
+		}
+		simulate(t, name, func(t *testing.T) {
+			a := newSiteAcceptance(t, 1, c.nodes, simcluster.HGXPorts, simcluster.NonBlocking)
+			a.LeafNodes, a.Faults = c.leaf, []simcluster.Fault{{Kind: simcluster.SlowUplinks, Node: c.behind, Share: 0.6}}
+			if got := a.run(t); got.OK() || strings.Contains(statusLetters(got.Report), "f") {
+				t.Error(screenOf(t, got.Report))
+			}
+		})
+	}
+}
+
+func TestAcceptanceBesideOtherTraffic(t *testing.T) {
+	simulate(t, "a bad cable", func(t *testing.T) {
+		a := newSiteAcceptance(t, 1, 8, 2, simcluster.NonBlocking)
+		a.AddOtherTraffic()
+		a.Faults = []simcluster.Fault{{Kind: simcluster.BadCable, Node: 2, Index: 1, Share: 0.8}}
+		got := a.run(t)
+		if statusLetters(got.Report) != "uufuuuuu" || len(got.Failures) != 2 || !namesOtherTraffic(got.Report) || got.Seconds > 5*60 {
+			t.Errorf("after %.0f s: %s", got.Seconds, screenOf(t, got.Report))
+		}
+	})
+	simulate(t, "a re-test keeps its partners", func(t *testing.T) {
+		a := newSiteAcceptance(t, 1, 16, 2, simcluster.NonBlocking)
+		a.LeafNodes, a.opts.Only = 4, []string{simcluster.Host(4)}
+		a.AddOtherTraffic()
+		a.Faults = []simcluster.Fault{{Kind: simcluster.BadCable, Node: 5, Share: 0.8}}
+		got := a.run(t)
+		hasFaultyPartner := slices.ContainsFunc(got.Partners, func(n accept.NodeReport) bool { return n.Node == simcluster.Host(5) })
+		if statusLetters(got.Report) != "u" || !namesOtherTraffic(got.Report) || !hasFaultyPartner {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
+}
+
+func TestPassOnAQuietFabricLeavesNoStep(t *testing.T) {
+	simulate(t, "accept", func(t *testing.T) {
+		a := newSiteAcceptance(t, 1, 8, simcluster.HGXPorts, simcluster.NonBlocking)
+		a.AddQuietNoise()
+		if got := a.run(t); !got.OK() || got.Conclusion.Next != "" || got.Conclusion.Behind != "none" {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
 }
