@@ -370,8 +370,18 @@ func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []s
 			together = append(together, b.hosts[i])
 		}
 	}
-	for i, nodes := range failed {
-		host := b.hosts[nodes[slices.IndexFunc(nodes, func(n int) bool { return !good[n] })]]
+	slow := sliceutil.Map(failed, func(nodes block) int { return nodes[slices.IndexFunc(nodes, func(n int) bool { return !good[n] })] })
+	var fastTogether []int
+	if together == nil && p.nodes == 2 { // a larger block fails no node anyway
+		if fastTogether, err = b.meetEachOther(ctx, p, slow); err != nil {
+			return nil, err
+		}
+	}
+	for i, node := range slow {
+		host, remedy := b.hosts[node], "compare its NCCL settings and its use of GPUDirect RDMA with those of a healthy node"
+		if slices.Contains(fastTogether, node) {
+			missed[i].Measured.OfPaths, remedy = true, "check the uplinks of its leaf switch: it is fast with another node that was slow"
+		}
 		partners := slices.DeleteFunc(slices.Clone(missed[i].Hosts), func(h string) bool { return h == host })
 		if together == nil {
 			culprits = append(culprits, host)
@@ -379,12 +389,29 @@ func (b *blockRun) findCulprits(ctx context.Context, p *blockPlan) (culprits []s
 		b.input.Findings = append(b.input.Findings, record.Finding{ID: findingid.Limit, Verdict: record.Fail, Node: host,
 			Subject: fmt.Sprintf("%s %s in blocks of %d nodes", missed[i].Op, b.path, p.nodes),
 			Got:     fmt.Sprintf("%.4g GB/s with %s, which did better without it", missed[i].GBps, textfmt.Some(partners)),
-			Want:    missed[i].Want, BareWant: missed[i].BareWant, Measured: missed[i].Measured, Nodes: together,
-			Remedy: "compare its NCCL settings and its use of GPUDirect RDMA with those of a healthy node"})
+			Want:    missed[i].Want, BareWant: missed[i].BareWant, Measured: missed[i].Measured, Nodes: together, Remedy: remedy})
 	}
 	if len(culprits) == 0 {
 		return nil, nil
 	}
 	excluded := b.excluder.Excluded(b.input)
 	return slices.DeleteFunc(culprits, func(host string) bool { return !excluded[host] }), nil
+}
+
+// meetEachOther measures the nodes that were slow with good partners in blocks of their own, and returns those that are fast there.
+// They share a slow uplink, whereas faulty nodes stay slow.
+func (b *blockRun) meetEachOther(ctx context.Context, p *blockPlan, slow []int) (fast []int, err error) {
+	pools := sliceutil.Map(b.order.pools(p.nodes), func(pool []int) []int {
+		return sliceutil.Filter(pool, func(node int) bool { return slices.Contains(slow, node) })
+	})
+	layouts := cover(pools, p.nodes, true)
+	if err := b.measureMore(ctx, layouts, p.cases); err != nil {
+		return nil, err
+	}
+	for _, nodes := range slices.Concat(layouts...) {
+		if missed, _ := b.misses([]block{nodes}, missesLimit); missed == nil {
+			fast = append(fast, nodes...)
+		}
+	}
+	return fast, nil
 }

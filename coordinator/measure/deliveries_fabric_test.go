@@ -138,3 +138,18 @@ func TestPassOnAQuietFabricLeavesNoStep(t *testing.T) {
 		}
 	})
 }
+
+// The pairs take this uplink for the stated oversubscription, so only blocks of two nodes show it.
+func TestSlowNodesOfBlocksMeetEachOther(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	simulate(t, "accept", func(t *testing.T) {
+		a := newSiteAcceptance(t, 17179, 9, simcluster.HGXPorts, simcluster.Oversubscribed)
+		a.LeafNodes, a.Interleaved, a.opts.MaxOversubscription = 3, true, a.Ratio
+		a.Faults = []simcluster.Fault{{Kind: simcluster.SlowUplinks, Node: 3, Share: 0.505}}
+		if got := a.run(t); statusLetters(got.Report) != "uppuppupp" {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
+}

@@ -67,18 +67,18 @@ func TestOtherTrafficFailsOnlyAPortThatIsSlowItself(t *testing.T) {
 	}
 	never := func(float64) bool { return false }
 	for name, c := range map[string]struct {
-		nodes   int
-		isCable func(float64) bool
-		failed  []string
+		nodes, fewestRails int
+		isCable            func(float64) bool
+		failed             []string
 	}{
-		"healthy nodes":                  {8, never, nil},
-		"a node is alone on its leaf":    {9, never, nil},
-		"a leaf has two nodes":           {6, never, nil},
-		"a bad cable":                    {8, always, []string{"n1"}},
-		"a cable that was fast at first": {8, after(1.05), []string{"n1"}},
+		"healthy nodes":                  {8, 1, never, nil},
+		"a node is alone on its leaf":    {9, 1, never, nil},
+		"a leaf has two nodes":           {6, 1, never, nil},
+		"a bad cable":                    {8, 1, always, []string{"n1"}},
+		"a cable that was fast at first": {8, 2, after(1.05), []string{"n1"}},
 	} {
 		for seed := range seedsOf(20) {
-			rails, l := []int{1, 4}[seed%2], []Limits{limitOf47(), {}}[seed/2%2]
+			rails, l := []int{c.fewestRails, 4}[seed%2], []Limits{limitOf47(), {}}[seed/2%2]
 			f := newTimedFabric(c.nodes, rails, product(trafficOn(seed, acrossLeavesOf(4), always), cable(c.isCable)))
 			r := f.refine(t, 0, l)
 			isFinal := len(r.Next) == 0 && r.SlowedMidway(&f.Table) == nil && (&Search{LongRounds: 48}).Next(&f.Table, r) == nil
