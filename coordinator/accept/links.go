@@ -6,6 +6,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/straggler"
 )
 
 // What to rule out before a node is blamed for a slow test with other nodes.
@@ -36,7 +37,9 @@ func (in *Input) hasSlowLinks() bool {
 	if in.Pairs == nil {
 		return false
 	}
-	isOutsideANode := func(c pairs.Culprit) bool { return !isPortOrNode(&c) }
+	isOutsideANode := func(c pairs.Culprit) bool { // a limit that lies among the healthy pairs shows no slow link
+		return !isPortOrNode(&c) && straggler.PairBandwidth.Slow(c.GBps, max(c.Want, in.typical(&c)))
+	}
 	failsOnNCCL := func(f record.Finding) bool { return f.ID == findingid.NCCL && failsFabric(f) }
 	return slices.ContainsFunc(in.Pairs.Culprits, isOutsideANode) || slices.ContainsFunc(in.Pairs.Fabric, failsFabric) ||
 		slices.ContainsFunc(in.Findings, failsOnNCCL)

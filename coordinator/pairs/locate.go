@@ -77,6 +77,9 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 	c.flagPaths()
 	c.proposeConfirmations()
 	c.proposeWithinLeaves()
+	if t.uncontended {
+		c.proposeMeetingsAlone()
+	}
 	return c
 }
 

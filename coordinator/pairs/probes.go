@@ -173,3 +173,20 @@ func (l *locator) proposeWithinLeaves() {
 		}
 	}
 }
+
+// proposeMeetingsAlone is proposeMeetings on a fabric with shared links, where a round would slow itself. Each slow port meets
+// another of its rail once, in both directions.
+func (l *locator) proposeMeetingsAlone() {
+	isBad := func(m observation) bool { return l.state[m.partner] == bad }
+	for rail := range l.t.Rails {
+		var nodes []int
+		for n := range l.t.Nodes {
+			if u := l.t.unit(n, rail, sends); l.state[u] == bad && !slices.ContainsFunc(l.observed[u], isBad) {
+				nodes = append(nodes, n)
+			}
+		}
+		for _, p := range match(nodes, func(_, _ int) bool { return true }) {
+			l.report.Next = append(l.report.Next, l.t.probe(p[0], p[1], rail, OneWay), l.t.probe(p[1], p[0], rail, OneWay))
+		}
+	}
+}
