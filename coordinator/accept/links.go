@@ -3,10 +3,8 @@ package accept
 import (
 	"slices"
 
-	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/straggler"
 )
 
 // What to rule out before a node is blamed for a slow test with other nodes.
@@ -31,18 +29,10 @@ func (in *Input) doubtNode(p *problem) {
 	}
 }
 
-// hasSlowLinks reports whether the pair tests found anything slow outside one node. An oversubscription counts only if it fails,
-// because later tests allow for it.
+// hasSlowLinks reports whether the pair stage or the pairs on NCCL found anything slow outside one node.
 func (in *Input) hasSlowLinks() bool {
-	if in.Pairs == nil {
-		return false
-	}
-	isOutsideANode := func(c pairs.Culprit) bool { // a limit that lies among the healthy pairs shows no slow link
-		return !isPortOrNode(&c) && straggler.PairBandwidth.Slow(c.GBps, max(c.Want, in.typical(&c)))
-	}
 	failsOnNCCL := func(f record.Finding) bool { return f.ID == findingid.NCCL && failsFabric(f) }
-	return slices.ContainsFunc(in.Pairs.Culprits, isOutsideANode) || slices.ContainsFunc(in.Pairs.Fabric, failsFabric) ||
-		slices.ContainsFunc(in.Findings, failsOnNCCL)
+	return in.Pairs != nil && in.Pairs.HasSlowLinks() || slices.ContainsFunc(in.Findings, failsOnNCCL)
 }
 
 func failsFabric(f record.Finding) bool { return f.Verdict == record.Fail && f.Node == "" }

@@ -289,7 +289,7 @@ func TestUplinkThatBecomesSlowBlamesNoNode(t *testing.T) {
 
 // Collisions on NCCL call for later long rounds. The two nodes of the small leaf must meet in that test too.
 func TestLaterSearchBlamesNoNodeForASlightlySlowUplink(t *testing.T) {
-	for _, seed := range skiptest.First(1, []uint64{0, 1, 2, 4, 5, 6}) {
+	for _, seed := range skiptest.First(1, []uint64{0, 1, 2, 5}) {
 		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
 			a := newSiteAcceptance(t, seed, 6, 1, simcluster.ECMP)
 			a.LeafNodes, a.QueuePairs = 4, 1

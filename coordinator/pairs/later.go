@@ -17,6 +17,9 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 		if c.Unsteady == nil && !c.wasFaster && !slices.ContainsFunc(r.Culprits, c.repeats) {
 			c.wasFaster, c.Why = true, append(slices.Clone(c.Why), "it was faster in the pair stage")
 		}
+		if isNewFailure := c.wasFaster && c.Unsteady == nil && c.Verdict == record.Fail; isNewFailure && c.isInOneNode() && r.HasSlowLinks() {
+			c.weaken("slow links between switches can explain it")
+		}
 		both.addLaterCulprit(c)
 	}
 	for _, node := range later.Good { // an unsteady port may have explained the doubt about it
@@ -34,6 +37,20 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 	both.SlowTests = sliceutil.Distinct(slices.Concat(r.SlowTests, later.SlowTests))
 	both.HoldBusy(later.Busy)
 	return &both
+}
+
+// HasSlowLinks reports whether anything outside one node is slow, which can make a healthy node slow in a later test. A limit that
+// lies among the healthy pairs does not count. An oversubscription counts only if it fails, because later tests allow for it.
+func (r *Report) HasSlowLinks() bool {
+	isSlowLink := func(c Culprit) bool {
+		healthy := c.Want
+		if i := slices.IndexFunc(r.Levels, func(lv Level) bool { return lv.Covers(&c) }); i >= 0 {
+			healthy = max(healthy, r.Levels[i].Typical)
+		}
+		return !c.isInOneNode() && straggler.PairBandwidth.Slow(c.GBps, healthy)
+	}
+	failsSet := func(f record.Finding) bool { return f.Verdict == record.Fail && f.Node == "" }
+	return slices.ContainsFunc(r.Culprits, isSlowLink) || slices.ContainsFunc(r.Fabric, failsSet)
 }
 
 // WasFaster reports whether the part was faster in other pair tests. For a port, those were earlier.

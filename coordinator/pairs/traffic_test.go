@@ -233,3 +233,30 @@ func TestExampleOfThePackageComment(t *testing.T) {
 		}
 	}
 }
+
+func TestLaterSearchBesideASlowUplinkFailsAPortOnlyByItsTrial(t *testing.T) {
+	uplink := &Report{Culprits: []Culprit{{Kind: Uplink, Verdict: record.Fail, GBps: 30, Want: 45}}}
+	for name, c := range map[string]struct {
+		first *Report
+		dips  *Dips
+		fails bool
+	}{"healthy links": {&Report{}, nil, true}, "a slow uplink": {uplink, nil, false}, "a trial": {uplink, &Dips{Slow: 20, Tests: 90}, true}} {
+		port := Culprit{Kind: Port, Nodes: []string{"n1"}, Verdict: record.Fail, GBps: 24, Want: 45, Unsteady: c.dips}
+		both := c.first.WithFindingsOf(&Report{Culprits: []Culprit{port}})
+		if fails := failedAlone(both) != nil; fails != c.fails || both.HoldsBack("n1") == c.fails {
+			t.Errorf("%s: %+v", name, both.Findings())
+		}
+	}
+}
+
+// The pairs across a shared uplink are left out, so they form no groups.
+func TestSlowPortsMeetOnSharedLinks(t *testing.T) {
+	f := newTimedFabric(8, 1, slowWhen(0.6, func(s Sample) bool { return max(s.A, s.B) >= 6 }, always))
+	for _, round := range Rounds(8, 0) {
+		f.measureUsual(sliceutil.Filter(round, func(p [2]int) bool { return min(p[0], p[1]) < 6 }))
+	}
+	f.uncontended = true
+	if r := f.Table.judge(limitOf40()); !slices.Contains(r.Next, f.probe(6, 7, 0, OneWay)) {
+		t.Errorf("n6 and n7 do not meet: %+v", r.Next)
+	}
+}
