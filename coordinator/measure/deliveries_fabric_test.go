@@ -35,7 +35,9 @@ func namesOtherTraffic(r *accept.Report) bool {
 func fabricRows() []deliveryRow {
 	noneAccepted := deliveryGoal{"none is accepted", func(n *deliveryTally) bool { return n.accepted == 0 }}
 	allFail := deliveryGoal{"all faulty nodes fail", func(n *deliveryTally) bool { return n.faulty.share(accept.Failed) == 1 }}
-	settled := deliveryGoal{"90 % pass or name other traffic in time", func(n *deliveryTally) bool { return 10*n.settled >= 9*len(n.minutes) }}
+	settled := deliveryGoal{"90 % pass or name other traffic in time", func(n *deliveryTally) bool {
+		return 10*n.settled >= 9*len(n.minutes)
+	}}
 	finished := deliveryGoal{"all pass, and leave no step", func(n *deliveryTally) bool {
 		return n.accepted == len(n.minutes) && n.leftAStep == 0
 	}}

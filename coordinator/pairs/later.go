@@ -17,7 +17,8 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 		if c.Unsteady == nil && !c.wasFaster && !slices.ContainsFunc(r.Culprits, c.repeats) {
 			c.wasFaster, c.Why = true, append(slices.Clone(c.Why), "it was faster in the pair stage")
 		}
-		if isNewFailure := c.wasFaster && c.Unsteady == nil && c.Verdict == record.Fail; isNewFailure && c.isInOneNode() && r.HasSlowLinks() {
+		failsWithoutTrial := c.isInOneNode() && c.wasFaster && c.Unsteady == nil && c.Verdict == record.Fail
+		if failsWithoutTrial && r.HasSlowLinks() {
 			c.weaken("slow links between switches can explain it")
 		}
 		both.addLaterCulprit(c)

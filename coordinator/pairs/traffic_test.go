@@ -240,7 +240,11 @@ func TestLaterSearchBesideASlowUplinkFailsAPortOnlyByItsTrial(t *testing.T) {
 		first *Report
 		dips  *Dips
 		fails bool
-	}{"healthy links": {&Report{}, nil, true}, "a slow uplink": {uplink, nil, false}, "a trial": {uplink, &Dips{Slow: 20, Tests: 90}, true}} {
+	}{
+		"healthy links": {&Report{}, nil, true},
+		"a slow uplink": {uplink, nil, false},
+		"a trial":       {uplink, &Dips{Slow: 20, Tests: 90}, true},
+	} {
 		port := Culprit{Kind: Port, Nodes: []string{"n1"}, Verdict: record.Fail, GBps: 24, Want: 45, Unsteady: c.dips}
 		both := c.first.WithFindingsOf(&Report{Culprits: []Culprit{port}})
 		if fails := failedAlone(both) != nil; fails != c.fails || both.HoldsBack("n1") == c.fails {
