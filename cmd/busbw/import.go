@@ -157,6 +157,9 @@ func (im *importer) read(name string) error {
 		return err
 	}
 	warn(im.errs, text.Warnings)
+	if im.stored.file != nil && text.Records == 0 && text.Bad() {
+		warn(im.errs, []string{text.Name + " has no result, so the file of --output does not show its failure"})
+	}
 	im.ends.Add(text)
 	im.verdicts.Add(text.Attachments)
 	return err

@@ -1,9 +1,20 @@
 package main
 
 import (
+	"io"
+	"path/filepath"
 	"strings"
 	"testing"
 )
+
+func TestImportSaysWhichFailureItCannotStore(t *testing.T) {
+	var errs strings.Builder
+	logs := []string{writeLog(t, allReduceLog(loggedH100, 480, "")), writeLog(t, "n1: Test CUDA failure common.cu:1 'something new'\n")}
+	_ = importFiles(io.Discard, &errs, logs, "table", filepath.Join(t.TempDir(), "out.jsonl"), nil)
+	if strings.Count(errs.String(), "does not show its failure") != 1 {
+		t.Errorf("got %q", errs.String())
+	}
+}
 
 func TestAnUnknownFailureLeadsToTheSelftestOfItsNode(t *testing.T) {
 	whole := allReduceLog(loggedH100, 300, "Using network IB", "Using network IB")
@@ -21,6 +32,9 @@ func TestAnUnknownFailureLeadsToTheSelftestOfItsNode(t *testing.T) {
 		"with debug lines":  {header + warning + ncclFailure, "busbw selftest # on n1", false},
 		"of CUDA":           {header + "n1: Test CUDA failure common.cu:502 'something new'\n", "busbw selftest # on n1", false},
 		"of the launcher":   {header + killed, "busbw selftest # on n1", false},
+		"a crash":           {header + "[n1:108] Signal: Segmentation fault (11)\n", "busbw selftest # on n1", false},
+		"a timeout":         {header + "n1: Test timeout (60s) common.cu:1\n", "busbw selftest # on n1", false},
+		"a time limit":      {header + "slurmstepd: error: *** JOB 1 ON n0 CANCELLED AT 1 DUE TO TIME LIMIT ***\n", "enough time", false},
 		"without a node":    {header + "MPI_ABORT was invoked\n", "busbw selftest # on the nodes", false},
 		"after wrong data":  {warning + strings.Replace(whole, ": 0 OK", ": 2 FAILED", 1) + killed, "NCCL_PROTO=^LL128", false},
 		"of a training job": {warning + "ncclSystemError: System call failed\n", "busbw selftest # on n1", false},

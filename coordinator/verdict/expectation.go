@@ -92,7 +92,7 @@ func adviseUnjudged(c *conclusion.Conclusion, results []record.Result, limits Li
 	unrated := sliceutil.Filter(large, func(r *record.Result) bool { return r.Nodes != 1 && r.Limit == nil })
 	switch withPorts := importAgain(files, "--network", "PORTSxGBPS"); {
 	case len(large) == 0:
-		c.Propose(conclusion.StepDecide, nextLargerSizes)
+		c.Propose(conclusion.StepGoOn, nextLargerSizes)
 	case len(unrated) == 0:
 	case !slices.ContainsFunc(unrated, canHaveLineRate):
 		c.Propose(conclusion.StepGoOn, nextPlainTest)

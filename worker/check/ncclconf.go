@@ -53,7 +53,7 @@ func checkNCCLConf(s *snapshot) []record.Finding {
 // parseNCCLFile returns the settings in one of NCCL's configuration files.
 func (s *snapshot) parseNCCLFile(file string) (set []judge.Setting) {
 	for l := range strings.Lines(s.readFile(file)) {
-		if k, v, _ := strings.Cut(l, "="); isNCCLSetting(l) && len(set) < 32 {
+		if k, v, _ := strings.Cut(record.RedactText(l, nil), "="); isNCCLSetting(l) && len(set) < 32 {
 			set = append(set, judge.Setting{Name: strings.TrimSpace(k), Value: strings.TrimSpace(v)})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // failureKind groups error messages: each kind becomes one finding.
@@ -51,10 +52,10 @@ var failureMessages = []struct {
 	{"Test HIP failure", failRuntime, ""},
 	{"Memory access fault by GPU", failGPUFault, ""},
 	{"Test NCCL failure", failNCCL, ""},
-	{"Test timeout", failTimeout, "a collective exceeded the timeout set with -T"},
+	{"Test timeout", failTimeout, ""},
 	{"Test failure", failTest, ""},
 	{"Invalid number of GPUs", failGPUCount, ""},
-	{"Segmentation fault", failSegv, "the tool itself crashed; this may follow from an earlier error"},
+	{"Segmentation fault", failSegv, ""},
 	{"_perf: error while loading shared libraries", failUsage, "add that library's directory to LD_LIBRARY_PATH on every node"},
 	{"CUDA DMA-BUF cannot be used without CUDA", failUsage, "wrong order of options: --use_cuda before --use_cuda_dmabuf"},
 	{"Couldn't allocate MR", failRegistration, ""},
@@ -69,8 +70,8 @@ var failureMessages = []struct {
 	{"MPI_ABORT", failLauncher, ""},
 	{"An error occurred in MPI_", failLauncher, ""},
 	{"RTE has lost communication", failLauncher, ""},
-	{"CANCELLED AT", failLauncher, "the job was cancelled or ran out of time"},
-	{"(core dumped)", failSegv, "the tool itself crashed; this may follow from an earlier error"},
+	{"CANCELLED AT", failLauncher, ""},
+	{"(core dumped)", failSegv, ""},
 	{"Connection refused", failConnect, "the peer is not running, or its address is unreachable"},
 }
 
@@ -100,8 +101,9 @@ type failure struct {
 
 var (
 	failingHost = lazyregexp.New(`^\s*([\w.-]+): Test `)
-	// "srun: error: n1: task 3: Killed", and "mpirun noticed that process rank 3 with PID 9 on node n1 exited"
-	launchersHost = lazyregexp.New(`srun: error: ([\w.-]+): tasks? | on node ([\w.-]+) exited`)
+	// "srun: error: n1: task 3: Killed", "… rank 3 with PID 9 on node n1 exited", "Node failure on n1" and "[n1:9] Signal: …"
+	launchersHost = lazyregexp.New(`srun: error: ([\w.-]+): tasks? | on node ([\w.-]+) exited|Node failure on ([\w.-]+)` +
+		`|^\[([\w.-]+):\d+[\]:]`)
 )
 
 // namesFailedProgram reports whether a line is a message of the shell or the loader, which looks like the test's command.
@@ -132,7 +134,7 @@ func (s *Reader) parseFailure(t []byte) bool {
 			host = string(m[1])
 			who = strings.TrimPrefix(who+" on "+host, " on ")
 		} else if m := launchersHost.FindSubmatch(t); m != nil {
-			host = string(m[1]) + string(m[2])
+			host = string(slices.Concat(m[1:]...))
 		}
 		f.add(failure{kind: message.kind, remedy: message.remedy, line: s.LineNo, host: host}, t, who)
 		return true
@@ -228,6 +230,11 @@ func singleNode(runs []parser.TestRun) bool {
 		func(w parser.TestRun) bool { return len(w.Hosts) != 1 || w.RanksFrom != parser.Listed })
 }
 
+// firstHost returns the first host that a failure names, or "".
+func (f *failures) firstHost() string {
+	return cmp.Or(sliceutil.Map(f.kinds, func(k failure) string { return k.host })...)
+}
+
 // findings returns one finding per kind of failure. An error code of NCCL or a launcher reveals little, so the first
 // such failure is explained by the first known cause in the log, or else by the fatal warning.
 func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (findings []record.Finding) {
@@ -252,6 +259,8 @@ func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (f
 			found.Got, found.Remedy = own.What+": "+found.Got, own.Remedy
 			haveCause = haveCause && own.Cause != cause.Cause
 		case k.remedy != "":
+		case k.kind == failLauncher && nccllog.IsCancellation(k.text):
+			found.Remedy = "Slurm stopped the job: run it again with enough time, or fewer sizes"
 		case hasWrongData && k.kind != failNCCL && isVague && !haveCause: // it only repeats the exit status
 		case isVague && haveCause:
 			found.Got, found.Remedy = cause.What+": "+found.Got, cause.Remedy
@@ -259,13 +268,15 @@ func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (f
 			haveCause = false
 		case isVague && haveFatal && !slices.ContainsFunc(f.kinds, func(other failure) bool { return other.line == fatal.Line }):
 			found.Got += "; the closest message: " + fatal.Text
-			found.Remedy = log.RemedyForUnknown(cmp.Or(nccllog.Host(fatal.Text), k.host))
+			found.Remedy = log.RemedyForUnknown(cmp.Or(nccllog.Host(fatal.Text), f.firstHost()))
 			found.Evidence = append(found.Evidence, fatal.Evidence(file))
 			haveFatal = false
 		case k.kind == failNCCL:
-			found.Remedy = log.RemedyForUnknown(k.host)
-		case len(findings) == 0: // later failures follow from it
-			found.Remedy = nccllog.UnknownRemedy(k.host)
+			found.Remedy = log.RemedyForUnknown(f.firstHost())
+		case k.kind == f.kinds[0].kind: // later failures follow from the first
+			found.Remedy = nccllog.UnknownRemedy(f.firstHost())
+		case k.kind == failSegv:
+			found.Got += "; this crash may follow from an earlier error"
 		}
 		findings = append(findings, found)
 	}
