@@ -25,7 +25,9 @@ const (
 // it uses ANSI colors.
 func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 	var b strings.Builder
-	t = cmp.Or(r.judged, t)
+	if !r.HasOtherTraffic { // the disturbed pairs are its evidence
+		t = cmp.Or(r.judged, t)
+	}
 	for _, lv := range r.Levels {
 		fmt.Fprintf(&b, "%s: %s, typical %s, noise %s%.1f %%; slow means %s",
 			lv.Label(), textfmt.Count(lv.Samples, "measurement"), formatGBps(lv.Typical), terminal.For(w).Text("±"),

@@ -70,9 +70,13 @@ func (c *Conclusion) Step() Step {
 
 // Propose makes a step the next one, unless c has one of the same or a higher rank. It ignores an empty text.
 func (c *Conclusion) Propose(kind StepKind, text string) {
-	if text != "" && kind > c.Step().Kind {
-		c.nextKind, c.Next = kind, text
+	if text == "" || kind <= c.Step().Kind {
+		return
 	}
+	if kind == StepAdvice { // so that the conclusion of an acceptance equals its stored form
+		kind = NoStep
+	}
+	c.nextKind, c.Next = kind, text
 }
 
 // FillIn words the next step with what only the command knows, such as the flags that reach its nodes. The step keeps its kind.
@@ -83,4 +87,4 @@ func (c *Conclusion) FillIn(word func(Step) string) {
 }
 
 // Supersede removes the next step, because a later command has taken it. note says so.
-func (c *Conclusion) Supersede(note string) { c.Note, c.Next = note, "" }
+func (c *Conclusion) Supersede(note string) { c.Note, c.Next, c.nextKind = note, "", NoStep }

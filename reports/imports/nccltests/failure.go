@@ -252,6 +252,9 @@ func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (f
 		if k.count > 1 {
 			found.Got += fmt.Sprintf(" (%d such lines)", k.count)
 		}
+		if k.kind == failSegv {
+			found.Got += "; this crash may follow from an earlier error"
+		}
 		isVague := k.kind == failNCCL || k.kind == failTest || k.kind == failLauncher
 		own, known := nccllog.Diagnose(k.text)
 		switch {
@@ -275,8 +278,6 @@ func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (f
 			found.Remedy = log.RemedyForUnknown(f.firstHost())
 		case k.kind == f.kinds[0].kind: // later failures follow from the first
 			found.Remedy = nccllog.UnknownRemedy(f.firstHost())
-		case k.kind == failSegv:
-			found.Got += "; this crash may follow from an earlier error"
 		}
 		findings = append(findings, found)
 	}
