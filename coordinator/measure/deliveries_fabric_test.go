@@ -108,6 +108,22 @@ func TestSlowUplinkFailsNoNodeInALaterTest(t *testing.T) {
 	}
 }
 
+// The rounds of a large set do not show its groups, and the two nodes of the slow leaf are fast with each other.
+func TestSlowUplinkOfALargeSetDoesNotPass(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	simulate(t, "accept", func(t *testing.T) {
+		a := newSiteAcceptance(t, 640045, ManyNodes+2, 1, simcluster.Oversubscribed)
+		a.LeafNodes, a.Interleaved, a.opts.MaxOversubscription = 2, true, a.Ratio
+		a.Faults = []simcluster.Fault{{Kind: simcluster.SlowUplinks, Node: 7, Share: 0.568}}
+		got := a.run(t)
+		if statuses := statusLetters(got.Report); got.OK() || strings.Contains(statuses, "f") || statuses[7] != 'u' {
+			t.Error(statuses, screenOf(t, got.Report))
+		}
+	})
+}
+
 func TestAcceptanceBesideOtherTraffic(t *testing.T) {
 	simulate(t, "a bad cable", func(t *testing.T) {
 		a := newSiteAcceptance(t, 1, 8, 2, simcluster.NonBlocking)

@@ -236,10 +236,28 @@ func (l *locator) flagIfTooSparse() bool {
 	}
 	// A port that stays below the limit is not good, even if it is like the others.
 	l.ambiguous, l.state, l.partitions = true, l.statesByBestRoute(l.lv.Slow), nil
+	if l.t.canShowUnsteady() { // busbw has measured it, and has let the slow nodes meet
+		l.doubtIsolatedPairs()
+	}
 	l.flagGroupsOrNodes(l.unexplained(unexplainedSlow), median(vs),
 		fmt.Sprintf("%d of %d paths are slow, also between nodes that are fast with others: groups of nodes are slow with each other",
 			len(vs), len(l.routes)))
 	return true
+}
+
+// doubtIsolatedPairs withdraws the pass of units that were fast with only one partner, if most have more. Two nodes behind a slow
+// uplink are fast with each other.
+func (l *locator) doubtIsolatedPairs() {
+	courses := l.t.courses(func(s Sample) bool { return s.Direction != l.lv.Direction || s.Value < l.lv.Slow })
+	isFast := func(c course) bool { return len(c.fastWith) > 0 }
+	if !isMost(sliceutil.Count(courses, func(c course) bool { return c.wasFast() }), sliceutil.Count(courses, isFast)) {
+		return
+	}
+	for u := range courses {
+		if l.state[u] == good && !courses[u].wasFast() {
+			l.state[u] = unexplainedSlow
+		}
+	}
 }
 
 // statesByBestRoute classifies each unit as good if one of its routes reaches fast GB/s, whoever the partner is.
