@@ -136,7 +136,7 @@ func TestNodesWithFewGPUsHaveTheShareOfTheirPorts(t *testing.T) {
 		got := OfFiles([]string{"log"}, &imports.Loaded{Records: []record.Result{r}}, p)
 		want := map[bool]conclusion.StepKind{true: conclusion.StepSlowPorts}[c.isSlow]
 		if got.Step().Kind != want || !got.OK() {
-			t.Errorf("%g GB/s on %d nodes: %s, next %q", c.gbps, c.nodes, got.Verdict, got.Next)
+			t.Errorf("%g GB/s on %d nodes: %s, next %q", c.gbps, c.nodes, got.Conclusion.Verdict, got.Next)
 		}
 	}
 }
