@@ -15,8 +15,9 @@ type Cause int
 
 // The causes, in the order in which a start can meet them.
 const (
-	NoLogin     Cause = iota // for any reason but the next four
+	NoLogin     Cause = iota // for any reason but the next five
 	Throttled                // sshd dropped the connection before the login, as it does beyond MaxStartups
+	Refused                  // the node said why, and closed the connection, as after a refusal by PAM
 	UnknownKey               // the host's key is not known
 	ChangedKey               // the host's key is not the known one
 	Denied                   // the user's key was refused
@@ -34,6 +35,7 @@ func (c Cause) Remedy() string {
 	return [...]string{
 		NoLogin:     "check the name, and that the node is up and ssh can log in",
 		Throttled:   "check that ssh can log in, and MaxStartups on the jump host",
+		Refused:     "the node refused the login; if Slurm guards it, run the command within an allocation",
 		UnknownKey:  "add the host keys to ~/.ssh/known_hosts, or accept new ones with --ssh-command 'ssh -o StrictHostKeyChecking=accept-new'",
 		ChangedKey:  "if the node was reinstalled, remove its old key with ssh-keygen -R HOST",
 		Denied:      "ssh must log in without a prompt: use ssh-copy-id or ssh-add, or name the user as in USER@HOST",
@@ -111,8 +113,6 @@ func explainLogin(stderr string) (Cause, string) {
 		{"ssh: ", NoLogin},
 		{"open failed: ", NoLogin},
 		{"_exchange_identification: ", Throttled},
-		{"Connection closed by ", Throttled},
-		{"Connection reset by ", Throttled},
 	} {
 		for line := range strings.Lines(stderr) {
 			if strings.Contains(line, sign.text) {
@@ -120,7 +120,29 @@ func explainLogin(stderr string) (Cause, string) {
 			}
 		}
 	}
+	return explainClose(stderr)
+}
+
+// explainClose tells a connection that was dropped without a word from one whose node gave a reason first.
+func explainClose(stderr string) (Cause, string) {
+	said := ""
+	for line := range strings.Lines(stderr) {
+		isClose := strings.Contains(line, "Connection closed by ") || strings.Contains(line, "Connection reset by ")
+		switch {
+		case isClose && said == "":
+			return Throttled, lastLine(line)
+		case isClose:
+			return Refused, said
+		case !isClientRemark(line):
+			said = cmp.Or(lastLine(line), said)
+		}
+	}
 	return NoLogin, lastLine(stderr)
+}
+
+// isClientRemark reports whether ssh itself wrote a line that is no error, as about a new host key or with -v.
+func isClientRemark(line string) bool {
+	return slices.ContainsFunc([]string{"Warning: ", "debug", "OpenSSH_", "** "}, func(s string) bool { return strings.HasPrefix(line, s) })
 }
 
 // maxReason limits the bytes that a message quotes from a host.

@@ -8,6 +8,7 @@ import (
 // The texts are those of OpenSSH 9.2.
 func TestExplainLogin(t *testing.T) {
 	const closed = "kex_exchange_identification: Connection closed by remote host\r\nConnection closed by UNKNOWN port 65535\r\n"
+	const dropped = "Connection closed by 192.0.2.1 port 22\r\n"
 	for _, c := range []struct {
 		stderr, reason string
 		cause          Cause
@@ -15,6 +16,10 @@ func TestExplainLogin(t *testing.T) {
 		{"ssh: connect to host a port 22: No route to host\r\n", "No route to host", NoLogin},
 		{"channel 0: open failed: connect failed: Connection refused\r\nstdio forwarding failed\r\n" + closed, "Connection refused", NoLogin},
 		{closed, "by remote host", Throttled},
+		{"Welcome to the jump host\n" + closed, "by remote host", Throttled},
+		{"Connection reset by 192.0.2.1 port 22\r\n", "port 22", Throttled},
+		{"Warning: Permanently added 'jump' (ED25519) to the list of known hosts.\r\n" + dropped, "port 22", Throttled},
+		{"Welcome\nAccess denied by pam_slurm_adopt: you have no active jobs\n\r\n" + dropped, "no active jobs", Refused},
 		{"Authorized use only.\nme@jump: Permission denied (publickey).\r\n" + closed, "me@jump: Permission denied (publickey)", Denied},
 		{"Host key verification failed.\r\n", "verification failed", UnknownKey},
 		{"@    WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED!     @\r\nHost key verification failed.\r\n", "CHANGED!", ChangedKey},
