@@ -223,3 +223,25 @@ func TestSlowdownInsideANode(t *testing.T) {
 		}
 	}
 }
+
+func TestALaterShortSlowdownErasesNoLastingOne(t *testing.T) {
+	const rounds = 600
+	for _, short := range []int{6, 20} {
+		twice := func(round int) float64 {
+			return max(from(round, 100, round < 300, 1.5), from(round, 500, round < 500+short, 3))
+		}
+		series := make([]float64, rounds)
+		for round := range series {
+			series[round] = twice(round)
+		}
+		if got := slowOrAbruptIntervals(series); len(got) == 0 || got[0] != (SlowInterval{100, 300, 1.5}) {
+			t.Errorf("before %d slow rounds: %v", short, got)
+		}
+		s := soak{nodes: 6, rounds: rounds}
+		s.inside = func(round, node int) float64 { return from(round, 0, node == 2, twice(round)) }
+		s.port = func(round, node, rail int) float64 { return from(round, 0, node == 1 && rail == 0, twice(round)) }
+		if got := s.slowParts(); !slices.Contains(got, "n1 mlx5_0:1") || !slices.Contains(got, "n2 inside") {
+			t.Errorf("before %d slow rounds: %q", short, got)
+		}
+	}
+}

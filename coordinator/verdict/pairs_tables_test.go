@@ -43,3 +43,16 @@ func TestASupplementInheritsWhatThePortsShowed(t *testing.T) {
 		}
 	}
 }
+
+func TestAnIncompleteTableKeepsWholeOnesFromSucceeding(t *testing.T) {
+	for _, whole := range []record.Verdict{record.Pass, record.Warn, record.Unknown, record.Fail} {
+		for place := range 3 {
+			all := []PairTable{tableThatEnds(whole), tableThatEnds(whole), tableThatEnds(whole)}
+			all[place] = tableThatEnds(record.Pass)
+			all[place].End.MarkIncomplete("it was interrupted")
+			if got := OfPairs(all); got.OK() || !got.Incomplete {
+				t.Errorf("at %d among tables that end with %s: %+v", place, whole, got)
+			}
+		}
+	}
+}
