@@ -43,7 +43,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 		Short: "Measure collectives and compare them with the hardware limits",
 		Long:  runDescription(),
 		Example: `  busbw run --profile hgx-h100-ndr                       # is this node normal?
-  busbw run -g 8 --engine nccl -e 8G                     # this node's 8 GPUs, as nccl-tests does
+  busbw run -g 8 --engine nccl -e 8G                     # this node's 8 GPUs, on NCCL
   busbw run                                              # a trial: up to 4 ranks on this machine
   salloc -N 2 --exclusive --mem=0 --gpus-per-node=8 \
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
