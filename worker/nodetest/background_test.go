@@ -79,7 +79,7 @@ func conditions() []condition {
 	}
 }
 
-// unusedPort adds a card without a cable, in a slot of its own.
+// unusedPort adds a card without a cable or an address, in a slot of its own.
 func unusedPort(number int, bus string, card Card, physicalState string) func(*Machine, Slot) {
 	return func(m *Machine, _ Slot) {
 		port := withDomain(bus + ":01.0")
@@ -90,6 +90,9 @@ func unusedPort(number int, bus string, card Card, physicalState string) func(*M
 		m.Put(m.Port(nic.Name)+"/state", "1: DOWN")
 		m.Put(m.Port(nic.Name)+"/phys_state", physicalState)
 		m.Put(m.NICSlot(nic.Name)+"/net/"+nic.Netdev+"/operstate", "down")
+		for _, row := range []string{"2", "3"} { // an address would show that it is meant to be used
+			m.Put(m.Port(nic.Name)+"/gids/"+row, "0000:0000:0000:0000:0000:0000:0000:0000")
+		}
 	}
 }
 
