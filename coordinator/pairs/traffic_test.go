@@ -91,7 +91,8 @@ func TestOtherTrafficFailsOnlyAPortThatIsSlowItself(t *testing.T) {
 }
 
 func TestWhatIsNotOtherTraffic(t *testing.T) {
-	across, noise := acrossLeavesOf(4), rand.New(rand.NewPCG(1, 4))
+	across := acrossLeavesOf(4)
+	var noise *rand.Rand
 	isAlone := func(f *timedFabric) bool { return sliceutil.Count(f.running, across) <= f.Rails }
 	collisions := func(f *timedFabric, s Sample) float64 {
 		if isAlone(f) || !across(s) {
@@ -121,6 +122,7 @@ func TestWhatIsNotOtherTraffic(t *testing.T) {
 			return slices.Equal(failedAlone(r), []string{"n1"})
 		}},
 	} {
+		noise = rand.New(rand.NewPCG(1, 4)) // for each case, because their order is random
 		f := newTimedFabric(8, 2, nil)
 		f.share = func(s Sample, _ float64) float64 { return c.share(f, s) * (1 - 0.015*noise.Float64()) }
 		if r := f.refine(t, 0, limitOf47()); r.HasOtherTraffic || !c.want(r) {
