@@ -31,8 +31,8 @@ func FromResults(results []record.Result) Conclusion {
 }
 
 // Summarize is FromResults without the minimum. The speed line has each operation of the last run at its largest size,
-// all_reduce first, with each algorithm if the run compared several. For imported logs, it has every run. For a series,
-// it has the smallest and the largest node count.
+// all_reduce first, with each algorithm if the run compared several. For imported logs and separate nodes, it has
+// every run. For a series, it has the smallest and the largest node count.
 func Summarize(results []record.Result) Conclusion {
 	measurements := record.Measurements(results)
 	if len(measurements) > 0 && !slices.ContainsFunc(measurements, func(m record.Measurement) bool { return !m.LinkTest() }) {
@@ -94,7 +94,7 @@ func Summarize(results []record.Result) Conclusion {
 
 // setSpeed sets the title and the lines about speed, and returns the first headline, which may be empty.
 func (c *Conclusion) setSpeed(measurements []record.Measurement) headline {
-	c.loggedTests, c.Limit = describeImports(measurements)
+	c.loggedTests, c.Limit = describeRuns(measurements)
 	c.Speed = firstTests(c.loggedTests, maxTests)
 	c.Faster = fasterText(measurements)
 	all := headlines(measurements)

@@ -120,3 +120,27 @@ func TestSpeedOfASeriesIsAtACommonSize(t *testing.T) {
 		}
 	}
 }
+
+func TestSpeedOfSeparateNodesNamesTheSlowest(t *testing.T) {
+	hosts := []string{"gpu-a", "gpu-b", "gpu-c", "gpu-d", "gpu-e", "gpu-f"}
+	for slow, want := range hosts {
+		var results []record.Result
+		for i, host := range hosts {
+			r := seriesAt(480)[0]
+			if i == slow {
+				r = seriesAt(300)[0]
+			}
+			r.Run, r.Hosts = string(rune('p'+i)), []string{host}
+			results = append(results, r)
+		}
+		if c := Summarize(results); !strings.Contains(c.Speed, "300.0 GB/s") || !strings.Contains(c.Speed, want+") to 480.0") {
+			t.Errorf("%s is slow: %s", want, c.Speed)
+		}
+		for i := range results {
+			results[i].Hosts = hosts[:1]
+		}
+		if c := Summarize(results); strings.Contains(c.Speed, "300.0") != (slow == len(hosts)-1) {
+			t.Errorf("expected only the last run of one node: %s", c.Speed)
+		}
+	}
+}

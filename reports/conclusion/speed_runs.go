@@ -13,7 +13,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// Limits of the speed line of imported logs.
+// Limits of the speed line of several runs.
 const (
 	maxRuns    = 4 // per test; of more, only the slowest and the fastest are named
 	maxTests   = 8
@@ -23,13 +23,14 @@ const (
 // evenSpread is the ratio of the slowest to the fastest time up to which the runs of a test count as alike. It only orders the list.
 const evenSpread = 1.1
 
-// describeImports returns the speeds of all tests in imported logs and the limit line, because the last run alone could hide a slow one.
-// Both are "" unless there are several runs and all are imported.
-func describeImports(measurements []record.Measurement) (speed, limit string) {
-	if !sliceutil.All(sliceutil.Pointers(measurements), (*record.Measurement).IsImported) {
+// describeRuns returns the speeds of all runs and the limit line, because the last run alone could hide a slow one. Both are ""
+// unless there are several runs, and all are imported or each is of one node among several.
+func describeRuns(measurements []record.Measurement) (speed, limit string) {
+	all := sliceutil.Pointers(measurements)
+	if !sliceutil.All(all, (*record.Measurement).IsImported) && !areOfSeparateNodes(all) {
 		return "", ""
 	}
-	runs := sliceutil.GroupBy(sliceutil.Pointers(measurements), func(m *record.Measurement) string { return m.Run })
+	runs := sliceutil.GroupBy(all, func(m *record.Measurement) string { return m.Run })
 	if len(runs) < 2 {
 		return "", ""
 	}
@@ -58,6 +59,22 @@ func describeImports(measurements []record.Measurement) (speed, limit string) {
 		parts = append(parts, name(test[0])+": "+runSpeeds(test, prefix))
 	}
 	return strings.Join(parts, "; "), limitOfRuns(fastest, prefix)
+}
+
+// areOfSeparateNodes reports whether busbw ran on each of several nodes alone, with the same engine and memory.
+func areOfSeparateNodes(all []*record.Measurement) bool {
+	isAlike := func(m *record.Measurement) bool {
+		return onlyNodeOf(m) != "" && m.Engine == all[0].Engine && m.Memory == all[0].Memory
+	}
+	return sliceutil.All(all, isAlike) && slices.ContainsFunc(all, func(m *record.Measurement) bool { return m.Hosts[0] != all[0].Hosts[0] })
+}
+
+// onlyNodeOf returns the node of a busbw run that had no other, or "".
+func onlyNodeOf(m *record.Measurement) string {
+	if m.Verb != record.RunVerb || m.Nodes != 1 || len(m.Hosts) != 1 {
+		return ""
+	}
+	return textfmt.SanitizeNode(m.Hosts[0])
 }
 
 func byMedianTime(a, b *record.Measurement) int { return cmp.Compare(a.Stats.Median, b.Stats.Median) }
@@ -92,7 +109,11 @@ func limitOfRuns(runs []*record.Measurement, prefix string) string {
 }
 
 func runSuffix(m *record.Measurement, prefix string) string {
-	return " (" + textfmt.Sanitize(strings.TrimPrefix(m.Run, prefix), maxRunName) + ")"
+	name := textfmt.Sanitize(strings.TrimPrefix(m.Run, prefix), maxRunName)
+	if node := onlyNodeOf(m); node != "" { // unlike the name of a log, the id of a run does not show it
+		name += " on " + node
+	}
+	return " (" + name + ")"
 }
 
 // runSpeeds lists the runs of one test by their names without prefix.
