@@ -47,7 +47,8 @@ func (r *Report) OpenRounds(isFirst bool) (rounds [][]Probe) {
 	}
 	for _, p := range r.Open.ToRepeat {
 		conflicts := func(q Probe) bool {
-			return q.Direction != p.Direction || q.A == p.A || q.A == p.B || q.B == p.A || q.B == p.B
+			sharesNode := q.A == p.A || q.A == p.B || q.B == p.A || q.B == p.B
+			return sharesNode || q.Direction != p.Direction
 		}
 		i := slices.IndexFunc(rounds, func(round []Probe) bool { return len(round) < size && !slices.ContainsFunc(round, conflicts) })
 		if i < 0 {

@@ -78,6 +78,8 @@ func (e Entry) size() int { return len(e.Path) + len(e.Data) }
 func (t *Tree) check(e Entry) error {
 	old, exists := t.entries[e.Path]
 	twinIsLink, hasTwin := t.isLink[strings.ToLower(e.Path)]
+	changesKind := exists && old.Kind != e.Kind
+	collidesWithLink := !exists && hasTwin && (twinIsLink || e.Kind == Link) // where case is ignored
 	switch parent := path.Dir(e.Path); {
 	case !isPlainPath(e.Path):
 		return errors.New("not a plain relative path")
@@ -85,7 +87,7 @@ func (t *Tree) check(e Entry) error {
 		return errors.New("not a directory, file or link")
 	case parent != "." && t.entries[parent].Kind != Dir:
 		return errors.New("not in a directory")
-	case exists && old.Kind != e.Kind, !exists && hasTwin && (twinIsLink || e.Kind == Link):
+	case changesKind, collidesWithLink:
 		return errors.New("another entry has that name")
 	case e.Kind == Link && !StaysInside(e.Path, string(e.Data)):
 		return errors.New("the link may lead outside")

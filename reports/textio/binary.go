@@ -52,5 +52,6 @@ func isMostlyText(block []byte) bool {
 
 // isTextChar reports whether c is printable, white space, or the start of a terminal's escape sequence.
 func isTextChar(c rune) bool {
-	return c >= ' ' && c != utf8.RuneError || c >= '\b' && c <= '\r' || c == '\x1b'
+	isPrintable, isSpace := c >= ' ' && c != utf8.RuneError, c >= '\b' && c <= '\r'
+	return isPrintable || isSpace || c == '\x1b'
 }

@@ -57,7 +57,8 @@ func showsOnlyNICs(devices []PCI) bool {
 	has := func(kind Kind) bool { return slices.ContainsFunc(devices, func(d PCI) bool { return d.Kind == kind }) }
 	isForeignBridge := func(d PCI) bool { return d.Kind == Bridge && !strings.Contains(d.Name, "Mellanox") }
 	hasDataDirect := slices.ContainsFunc(devices, func(d PCI) bool { return d.DataDirect })
-	return !has(GPU) && (hasDataDirect || has(NIC) && has(Bridge) && !slices.ContainsFunc(devices, isForeignBridge))
+	hasOnlyOwnBridges := has(NIC) && has(Bridge) && !slices.ContainsFunc(devices, isForeignBridge)
+	return !has(GPU) && (hasDataDirect || hasOnlyOwnBridges)
 }
 
 // ACS judges the ACS settings of bridges on a machine with these devices. Only a bridge on a path that turns in a PCIe switch

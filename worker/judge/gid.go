@@ -19,7 +19,6 @@ type GIDs struct {
 	Rows          []rdma.GID
 	Chosen        int                          // the job's NCCL_IB_GID_INDEX; −1 if unknown
 	Setting       func(ncclenv.Checked) string // returns the job's value of an NCCL variable, or ""; may be nil
-
 }
 
 // entry returns the GID at an index.

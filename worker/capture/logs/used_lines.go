@@ -34,7 +34,9 @@ func isKnownLine(line string) bool {
 	if strings.Contains(line, driverLoaded) {
 		return true
 	}
-	matches := func(e kernelEvent) bool { return e.line.MatchString(line) }
-	return hasKernelWord(line) && (xidLine.MatchString(line) || fallenOffBus.MatchString(line) || driverProgress.MatchString(line) ||
-		slices.ContainsFunc(kernelEvents, matches))
+	if !hasKernelWord(line) {
+		return false
+	}
+	isOfGPUDriver := xidLine.MatchString(line) || fallenOffBus.MatchString(line) || driverProgress.MatchString(line)
+	return isOfGPUDriver || slices.ContainsFunc(kernelEvents, func(e kernelEvent) bool { return e.line.MatchString(line) })
 }
