@@ -15,6 +15,7 @@ import (
 
 // No part of a secret is in any file, however that escapes, wraps or cuts it.
 func TestArchiveHasNoSecret(t *testing.T) {
+	t.Setenv("HOME", "/global/homes/h/hidden")
 	long := strings.Repeat("hidden ", 40)
 	for _, text := range []string{
 		"NCCL_PLUGIN_TOKEN=" + long,
@@ -23,9 +24,12 @@ func TestArchiveHasNoSecret(t *testing.T) {
 		"NCCL_PLUGIN_TOKEN set by environment to " + long,
 		"FI_PROXY=http://me:" + strings.Repeat("hidden", 40) + "@proxy:3128",
 		"FI_PROXY=https://proxy/?a=1&sig=hidden",
+		"NCCL_IB_TC=106 # the switch takes hidden",
+		"NCCL_IB_HCA set by environment to mlx5\t#hidden",
+		"/global/homes/h/hidden/venv/libnccl.so.2 or /home/hidden/libnccl.so.2",
 	} {
 		result := recordtest.Sample("global", "ring", 4, 1<<20, 1)
-		result.Notes, result.Effective = []string{text}, map[string]string{"FI_AUTH_KEY": long, "NCCL_NET": text}
+		result.Notes, result.Effective = []string{text}, map[string]string{"FI_AUTH_KEY": long, "NCCL_NET": text, "NCCL_IB_TC": "1 # hidden"}
 		r := &Report{
 			Nodes: []*Node{{Host: "a", Versions: map[string]string{"kernel": text}}},
 			Outcomes: []Outcome{

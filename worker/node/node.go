@@ -77,13 +77,18 @@ func OpenCopy(dir string) (fs.FS, error) {
 // regularFS opens only directories and regular files. Opening a named pipe in a copy would block forever.
 type regularFS struct{ fs.FS }
 
+// maxCopiedBytes bounds the files of a copy, which may come from a stranger. Logs may be larger, because only their end is read.
+const maxCopiedBytes = 64 << 20
+
 func (p regularFS) Open(name string) (fs.File, error) {
-	i, err := fs.Stat(p.FS, name)
-	if err == nil && !i.IsDir() && !i.Mode().IsRegular() {
-		err = &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
-	}
-	if err != nil {
+	switch i, err := fs.Stat(p.FS, name); {
+	case err != nil:
 		return nil, err
+	case i.IsDir():
+	case !i.Mode().IsRegular():
+		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrInvalid}
+	case i.Size() > maxCopiedBytes && !strings.HasPrefix(name, "var/log/"):
+		return nil, &fs.PathError{Op: "open", Path: name, Err: unix.EFBIG}
 	}
 	return p.FS.Open(name)
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -41,6 +42,27 @@ func TestReadStaysInItsCopy(t *testing.T) {
 	}
 	if _, err := Read("a", filepath.Join(dir, "none")); err == nil {
 		t.Error("no error for a directory that does not exist")
+	}
+}
+
+func TestCopyOpensAHugeFileOnlyIfItIsALog(t *testing.T) {
+	dir := t.TempDir()
+	files, err := OpenCopy(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, opens := range map[string]bool{"sys/module/nvidia/version": false, "var/log/kern.log": true} {
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, nil, 0o644), os.Truncate(file, 1<<30)); err != nil {
+			t.Fatal(err)
+		}
+		f, err := files.Open(name)
+		if err == nil {
+			f.Close()
+		}
+		if (err == nil) != opens {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

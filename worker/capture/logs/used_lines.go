@@ -9,10 +9,10 @@ import (
 	"busbw/worker/capture/section"
 )
 
-// processName matches the name of the process in an Xid. Linux cuts it to 15 bytes.
-var processName = lazyregexp.New(`(pid=\d+, name=)[^,]{1,15}`)
+// processName matches the name of the process in an Xid or a mismatch of versions. Linux cuts it to 15 bytes.
+var processName = lazyregexp.New(`(pid=\d+, name=)[^,]{1,15}|(API mismatch: the client ')[^']*`)
 
-// UsedLines returns the lines of a kernel log that can matter to ParseKernel and UnknownMessages. Xids lose the name of their process.
+// UsedLines returns the lines of a kernel log that can matter to ParseKernel and UnknownMessages, without the names of GPU processes.
 func UsedLines(log string) (used []string) {
 	lines := slices.Collect(section.SplitLines(log))
 	joined := strings.Split(joinWrapped(lines), "\n")
@@ -23,7 +23,7 @@ func UsedLines(log string) (used []string) {
 		}
 		isWrapped := i <= wrappedUntil && strings.Contains(line, "NVRM:")
 		if isWrapped || isKnownLine(line) || looksLikeError(line) {
-			used = append(used, processName.ReplaceAllString(line, "${1}"+record.Redacted))
+			used = append(used, processName.ReplaceAllString(line, "${1}${2}"+record.Redacted))
 		}
 	}
 	return used

@@ -12,6 +12,7 @@ func TestUsedLinesGiveTheSameFindings(t *testing.T) {
 	messages := []string{
 		"audit: private", "usb 1-1: private failed", "NVRM: GPU Board Serial Number: private", "mlx5_core 0000:19:00.0: private mode",
 		"NVRM: loading NVIDIA UNIX x86_64 Kernel Module", "NVRM: API mismatch: the client has the version 570.86.15, but",
+		"NVRM: API mismatch: the client 'private' (pid 4711)",
 		"mlx5_core 0000:19:00.0: firmware version: 28.39.1002", "mlx5_core 0000:19:00.0: Port module event: Cable unplugged",
 		"mlx5_core 0000:19:00.0 eth0: Link up", "mlx5_core 0000:19:00.0: cannot find wool", "EDAC MC2: 1 CE",
 		"NVRM: Xid (PCI:0000:1b:00): 48, An uncorrectable error", "NVRM: GPU 0000:1c:00.0: GPU has fallen off the bus.",
@@ -19,7 +20,7 @@ func TestUsedLinesGiveTheSameFindings(t *testing.T) {
 			"[1.0] NVRM: fallen off the bus and is not responding to commands.",
 	}
 	judged := func(log string) []any {
-		lines := strings.Split(log, "\n")
+		lines := strings.Split(strings.ReplaceAll(log, "'private'", "'(redacted)'"), "\n")
 		xids, others := ParseKernel(joinWrapped(lines), "", "")
 		return []any{xids, others, UnknownMessages(lines, "")}
 	}
