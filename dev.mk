@@ -63,7 +63,7 @@ test-no-namespaces: needs-test ## ci-user where user namespaces are denied, and 
 # Each part also runs alone. PARTS=… selects some, with the same table at the end.
 PARTS := race nocgo test-no-namespaces test-histories-more test-deliveries faults test-ssh-outages test-releases \
   test-long-rest test-e2e-rest test-large-watch test-large-soak test-large-accept \
-  test-limits test-auto-profile test-nodes-rest test-selftest test-defaults-accept test-defaults-data \
+  test-limits test-auto-profile test-nodes-rest test-selftest test-recordings test-defaults-accept test-defaults-data \
   test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
   test-packages test-image test-dockerfile arm64 test-slurm test-kubernetes test-kubelet page
 .PHONY: test-release
@@ -258,9 +258,13 @@ test-nodes: ## whole machines, healthy and with faults (root)
 	BUSBW_NODES=1 go test -count=1 -vet=off -timeout 30m ./worker/nodetest $(NODES)
 
 # make test-nodes plants only some of these faults.
-.PHONY: test-selftest
-test-selftest: ## busbw selftest on every platform, and with a failure, a hang and a crash in each layer; its recordings (root)
-	BUSBW_NODES=1 BUSBW_SELFTEST=1 go test -count=1 -timeout 30m -run Selftest ./worker/nodetest
+.PHONY: test-selftest test-recordings
+ALL_SELFTESTS := BUSBW_NODES=1 BUSBW_SELFTEST=1 go test -count=1 -timeout 30m ./worker/nodetest
+test-selftest: ## busbw selftest on every platform, and with a failure, a hang and a crash in each layer (root)
+	$(ALL_SELFTESTS) -run Selftest -skip SelftestRecords
+
+test-recordings: ## the selftest's recording of every platform, real machine and fault gives the live findings (root)
+	$(ALL_SELFTESTS) -run SelftestRecords
 
 # make test-nodes accepts only a few platforms.
 .PHONY: test-platforms test-limits test-auto-profile test-nodes-rest
