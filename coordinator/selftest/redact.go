@@ -13,7 +13,9 @@ import (
 // trailingComment matches free text after a setting. NCCL takes it for a part of the value, so it appears wherever that does.
 var trailingComment = lazyregexp.New(`(NCCL_\w+(?: ?=| set by environment to )\S*[ \t]+#).+`)
 
-func withoutComments(text string) string { return trailingComment.ReplaceAllString(text, "${1} "+record.Redacted) }
+func withoutComments(text string) string {
+	return trailingComment.ReplaceAllString(text, "${1} "+record.Redacted)
+}
 
 // redact removes the cluster's secret, the values of secret variables, the credentials in URLs and the comments of NCCL's settings.
 func (r *Report) redact(text string) string {
