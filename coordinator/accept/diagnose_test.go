@@ -160,6 +160,16 @@ func TestWhichRuleDiagnosesACulprit(t *testing.T) {
 	}
 }
 
+func TestHostMemorySaysNothingOfALossThatComesAndGoes(t *testing.T) {
+	in := pairedInput()
+	in.index().inHost = []pairs.Sample{{A: 1, B: 4, Value: 46}}
+	inHost := func(change func(*pairs.Culprit)) float64 {
+		return in.hostGBps(new(variantOf(culpritAt14(pairs.Port, "b"), change)))
+	}
+	expectValues(t, "46 0 0", inHost(nil),
+		inHost(func(c *pairs.Culprit) { c.Unsteady = &pairs.Dips{} }), inHost(func(c *pairs.Culprit) { c.SharedLoss = true }))
+}
+
 func TestLoopbackOfACulprit(t *testing.T) {
 	in := pairedInput()
 	in.index().pairKind.Memory = "cuda"

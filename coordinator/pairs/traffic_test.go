@@ -26,6 +26,17 @@ func trafficOn(seed uint64, where func(Sample) bool, when func(float64) bool) fu
 
 func limitOf47() Limits { return Limits{GBps: 47} }
 
+func expectDisjoint(t *testing.T, round [][2]int) {
+	t.Helper()
+	var nodes []int
+	for _, p := range round {
+		nodes = append(nodes, p[:]...)
+	}
+	if len(sliceutil.Distinct(nodes)) < len(nodes) {
+		t.Errorf("pairs of one round share a node, and would slow each other: %v", round)
+	}
+}
+
 // refine measures and judges as package bench does, without the long rounds. A test that it adds takes 2 s.
 func (f *timedFabric) refine(t *testing.T, rounds int, l Limits) *Report {
 	f.measureUsual(Rounds(len(f.Nodes), rounds)...)
@@ -37,6 +48,7 @@ func (f *timedFabric) refine(t *testing.T, rounds int, l Limits) *Report {
 		}
 	}
 	measure := func(round [][2]int, w Direction) error {
+		expectDisjoint(t, round)
 		add(f.onEveryRail(round), w)
 		return nil
 	}
@@ -139,6 +151,55 @@ func TestWhatIsNotOtherTraffic(t *testing.T) {
 	}
 }
 
+func TestOneNodeDoesNotShowOtherTraffic(t *testing.T) {
+	for node := range 4 {
+		var samples []Sample
+		for partner := range 4 {
+			if partner != node {
+				samples = append(samples, Sample{A: node, B: partner})
+			}
+		}
+		if isOfSeveralNodes(samples) || !isOfSeveralNodes(append(samples, Sample{A: 4, B: 5})) {
+			t.Errorf("only a pair without node %d may add a second cause", node)
+		}
+	}
+}
+
+func TestASlowPortIsNoWitnessOfOtherTraffic(t *testing.T) {
+	isOfSlowPort := func(s Sample) bool { return s.A == 1 || s.B == 6 }
+	f := newTimedFabric(12, 1, product(trafficOn(1, acrossLeavesOf(4), always), slowWhen(0.6, isOfSlowPort, always)))
+	f.measureUsual(Rounds(12, 0)...)
+	x := f.newTraffic(Limits{GBps: 47, BothGBps: 47})
+	if x == nil {
+		t.Fatal("expected signs of traffic")
+	}
+	if wrong := sliceutil.Filter(x.slow, func(s Sample) bool { return isOfSlowPort(s) || s.Direction == Both }); wrong != nil {
+		t.Errorf("these count as signs of traffic: %+v", wrong)
+	}
+}
+
+func TestPairsMustBeSlowAndVaryAlone(t *testing.T) {
+	for name, c := range map[string]struct {
+		gbps             []float64 // of one pair, alone
+		varies, ruledOut bool
+	}{
+		"varying losses":          {[]float64{30, 40, 35, 44}, true, false},
+		"in half of the tests":    {[]float64{30, 48, 40, 48}, true, false},
+		"in less than half":       {[]float64{30, 48, 40, 48, 48}, false, false},
+		"the same loss":           {[]float64{30, 30, 30, 30}, false, false},
+		"fast twice":              {[]float64{48, 48}, false, false},
+		"fast as often as needed": {[]float64{48, 48, 48}, false, true},
+	} {
+		x := traffic{Table: &newTimedFabric(2, 1, nil).Table, limit: [2][]float64{{47}, {47}}, slow: []Sample{{Value: 30}, {Value: 40}}}
+		for i, gbps := range c.gbps {
+			x.alone = append(x.alone, Sample{B: 1, Test: i + 1, Value: gbps})
+		}
+		if x.variesAlone() != c.varies || x.isRuledOut() != c.ruledOut {
+			t.Errorf("%s: varies is %t, and ruled out is %t", name, x.variesAlone(), x.isRuledOut())
+		}
+	}
+}
+
 // Two nodes have no other partner, and no switch between them is known.
 func TestVaryingPairOfTwoNodesIsNotOtherTraffic(t *testing.T) {
 	f := newTimedFabric(2, 1, trafficOn(1, anyPair, always))
@@ -181,6 +242,12 @@ func TestPortThatWasFastWithTwoPartners(t *testing.T) {
 		if fails := slices.Equal(failedAlone(r), []string{"n0"}); fails != c.fails || !r.Found() {
 			t.Errorf("%s: %+v", name, r.Findings())
 		}
+		for i := range f.Bandwidth {
+			f.Bandwidth[i].Test = 0
+		}
+		if r = reportOf(t, &f.Table, limitOf40()); slices.Contains(r.Good, "n0") {
+			t.Errorf("%s: n0 passes in a table without the order of its tests: %+v", name, r.Findings())
+		}
 	}
 }
 
@@ -207,6 +274,35 @@ func TestNodesThatSlowDownTogetherAreMeasuredAgain(t *testing.T) {
 		r := f.refine(t, 0, limitOf40())
 		if again := r.SlowedMidway(&f.Table); !slices.Equal(failedAlone(r), slowed) || (again != nil) != (len(slowed) > 1) {
 			t.Errorf("%v slowed down: %v fail, and the rounds start again for %v", slowed, failedAlone(r), again)
+		}
+	}
+}
+
+func TestOnlyTheNodesThatSlowedDownFailTogether(t *testing.T) {
+	r := Report{Culprits: []Culprit{{Kind: Node, Nodes: []string{"n1"}}, {Kind: Node, Nodes: []string{"n2"}}}}
+	expectValues(t, "true false", r.haveFailedTogether([]string{"n1", "n2"}), r.haveFailedTogether([]string{"n1", "n3"}))
+}
+
+func TestRoundsOfOpenPairsHaveOneDirectionAndNoCommonNode(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for range 50 {
+		var ofRails [2]Report
+		for rail := range ofRails {
+			ofRails[rail].Open = &OpenPairs{}
+			for range 4 {
+				nodes := rng.Perm(8)
+				probe := Probe{A: nodes[0], B: nodes[1], Rail: rail, Direction: directions()[rng.IntN(2)]}
+				ofRails[rail].Open.ToRepeat = append(ofRails[rail].Open.ToRepeat, probe)
+			}
+		}
+		ofRails[0].merge(&ofRails[1])
+		rounds := ofRails[0].OpenRounds(true)
+		expectValues(t, "8", len(slices.Concat(rounds...)))
+		for _, round := range rounds {
+			expectDisjoint(t, sliceutil.Map(round, func(p Probe) [2]int { return [2]int{p.A, p.B} }))
+			if slices.ContainsFunc(round, func(p Probe) bool { return p.Direction != round[0].Direction }) {
+				t.Errorf("a round has both directions: %+v", round)
+			}
 		}
 	}
 }
@@ -259,6 +355,15 @@ func TestLaterSearchBesideASlowUplinkFailsAPortOnlyByItsTrial(t *testing.T) {
 		both := c.first.WithFindingsOf(&Report{Culprits: []Culprit{port}})
 		if fails := failedAlone(both) != nil; fails != c.fails || both.HoldsBack("n1") == c.fails {
 			t.Errorf("%s: %+v", name, both.Findings())
+		}
+	}
+}
+
+func TestALinkIsSlowAgainstTheTypicalPair(t *testing.T) {
+	for typical, want := range map[float64]bool{48: true, 42.5: false} {
+		r := Report{Levels: []Level{{Typical: typical}}, Culprits: []Culprit{{Kind: Uplink, Verdict: record.Fail, GBps: 42, Want: 43}}}
+		if r.HasSlowLinks() != want {
+			t.Errorf("42 GB/s beside pairs of %g: slow is %t", typical, !want)
 		}
 	}
 }

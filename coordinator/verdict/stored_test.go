@@ -51,6 +51,26 @@ func TestResultsOfAnAcceptanceHaveItsVerdict(t *testing.T) {
 	}
 }
 
+func TestAnAcceptanceWithoutAVerdictHasNotPassed(t *testing.T) {
+	dir, measured := t.TempDir(), intraRun("a", 400, 0)
+	measured.Verb = record.AcceptVerb
+	if err := os.WriteFile(filepath.Join(dir, "results.jsonl.zst"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if c := ofFile(dir, nil, measured); c.OK() || c.Step().Kind != conclusion.StepUnfinished {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestAPassBesideARunKeepsTheGapsOfThatRun(t *testing.T) {
+	accepted, cut := intraRun("a", 400, 0), intraRun("b", 400, 0)
+	accepted.Verb, cut.Stated = record.AcceptVerb, &record.Stated{Cut: true}
+	alone := ofFile("file", nil, cut)
+	if c := ofFile(acceptanceDir(t, record.Pass), nil, accepted, cut); alone.Unjudged == "" || c.Unjudged != alone.Unjudged {
+		t.Errorf("beside an acceptance, %q is not judged; alone, %q", c.Unjudged, alone.Unjudged)
+	}
+}
+
 // pairTest returns the results of busbw pairs on six nodes. All pairs reach 48 GB/s over RDMA, unless change says otherwise.
 func pairTest(run string, change func(*record.Result)) (all []record.Result) {
 	for _, round := range pairs.Rounds(6, 0) {

@@ -75,6 +75,11 @@ func TestARunAtTheRateOfRingsGetsTheRemedy(t *testing.T) {
 			t.Errorf("%s: next is %q, expected %q", verb, got, want)
 		}
 	}
+	slow := loggedAt(300, collectives.AllReduce, modelH100, 8, "a")
+	slow.Source, slow.Verb = "busbw", record.RunVerb
+	if c := byYardsticks(t, nil, slow); c.Step().Kind != conclusion.StepSlowNode || c.Next != conclusion.NextCheck {
+		t.Errorf("below the rate of rings, the step is %+v", c.Step())
+	}
 }
 
 func TestFourGPUsMayLackASwitch(t *testing.T) {

@@ -1,11 +1,15 @@
 package verdict
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
+	"busbw/coordinator/measure"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
 	"busbw/reports"
@@ -113,6 +117,36 @@ func TestVerdictsOfAWatch(t *testing.T) {
 	} {
 		if c := OfWatch(r, "", nil); c.Verdict != want {
 			t.Errorf("%s, expected %s", c.Verdict, want)
+		}
+	}
+	if c := OfWatch(&drift.Report{Rounds: 1000}, "", errors.New("the disk is full")); c.OK() {
+		t.Errorf("a watch that an error has ended passes: %+v", c)
+	}
+}
+
+func TestVerdictsOfARun(t *testing.T) {
+	good, failed := intraRun("a", 400, 0), intraRun("a", 400, 0)
+	failed.Error, failed.Seconds = "refused", nil
+	loss := record.NewIncident(record.PacketLoss, time.Now(), "retransmissions", "a")
+	loss.Verb = record.RunVerb
+	gone := &drift.Report{Rounds: 1000, Gone: []drift.Absence{{Node: "a"}}}
+	type results = []record.Result
+	for name, c := range map[string]struct {
+		got     measure.Outcome
+		end     error
+		verdict record.Verdict
+		step    conclusion.StepKind
+	}{
+		"whole":            {measure.Outcome{Results: results{good}}, nil, record.Pass, conclusion.StepPlot},
+		"a profile fits":   {measure.Outcome{Results: results{good}, Profile: "hgx-h100-ndr"}, nil, record.Pass, conclusion.StepProfile},
+		"packet loss":      {measure.Outcome{Results: results{good}, Incidents: results{loss}}, nil, record.Warn, conclusion.StepPlot},
+		"a node is gone":   {measure.Outcome{Results: results{good}, Drift: gone}, nil, record.Fail, conclusion.StepNodesGone},
+		"interrupted":      {measure.Outcome{Results: results{good}}, context.Canceled, record.Unknown, conclusion.StepResume},
+		"every case fails": {measure.Outcome{Results: results{failed}}, nil, record.Fail, conclusion.StepUnfinished},
+	} {
+		run := Run{AfterChange: func(*drift.Report) string { return "restart a" }, Word: func(s conclusion.Step) string { return s.Text }}
+		if v := OfRun(c.got, run, c.end); v.Verdict != c.verdict || v.Step().Kind != c.step {
+			t.Errorf("%s: %s with step %+v, expected %s with kind %d", name, v.Verdict, v.Step(), c.verdict, c.step)
 		}
 	}
 }

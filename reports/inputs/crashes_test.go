@@ -53,6 +53,21 @@ func among(odd string, n int) []string {
 	return slices.Concat(slices.Repeat([]string{odd, wholeLog}, n), slices.Repeat([]string{wholeLog}, 10-n))
 }
 
+func TestLoadNamesTheFailureOfAJob(t *testing.T) {
+	for log, want := range map[string]struct{ hasFailure, hasCrashed bool }{
+		wholeLog: {}, wholeLog + segfault: {true, true}, cutLog + timeLimit: {true, false},
+	} {
+		path := filepath.Join(t.TempDir(), "job.log")
+		if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l, failure, err := LoadWithFailure(path)
+		if err != nil || (failure != "") != want.hasFailure || (l.Results[0].Stated.Crash != "") != want.hasCrashed {
+			t.Errorf("failure %q, %v; expected %+v of\n%s", failure, err, want, log)
+		}
+	}
+}
+
 func TestEveryFailedLaunchIsACrash(t *testing.T) {
 	for name, launch := range map[string]struct {
 		log     string

@@ -224,12 +224,32 @@ func TestRecordingHasNoSecret(t *testing.T) {
 		recordedBridge+"/config = 34=40 40=10000200 100=03000100 104=706c616e7465642d", // a serial number
 		`gpu {"index": 1, "vendor": "nvidia", "serial": "planted-gpu"}`)
 	guard(n)
-	found, tree := expectReplay(t, n, Options{Settings: map[string]string{"NCCL_SITE": "planted-setting"}})
+	found, tree := expectReplay(t, n, Options{KernelLog: "audit: planted-record\n"})
+	expectNothingPlanted(t, found, tree)
+	found, tree = expectReplay(t, n, Options{Settings: map[string]string{"NCCL_SITE": "planted-setting"}})
 	expectNothingPlanted(t, found, tree)
 	expectVerdicts(t, found, map[string]record.Verdict{findingid.Shm: record.Warn, findingid.CPUQuota: record.Warn,
 		findingid.HostName: record.Warn, findingid.NCCLConf: record.Warn, findingid.GPUXid: record.Fail})
 	if !tree.Has("proc/42/comm") || tree.Has("proc/41") {
 		t.Error("expected only the process of irqbalance")
+	}
+}
+
+func TestRecordingHasOnlyTheRegistersThatAreRead(t *testing.T) {
+	config := bytes.Repeat([]byte{0xff}, 0x200)
+	config[0x34] = 0x80
+	copy(config[0x80:], []byte{0x03, 0xa0}) // Vital Product Data, and then PCI Express
+	copy(config[0xa0:], []byte{capExpress, 0})
+	copy(config[0x100:], []byte{capACS, 0, 1, 0})
+	want := make([]byte, len(config))
+	for at, n := range map[int]int{0: 64, 0x80: 2, 0xa0: 12, 0x100: 8} {
+		copy(want[at:], config[at:at+n])
+	}
+	if got := keepConfigSpace(config); !bytes.Equal(got, want) {
+		t.Errorf("kept\n%x\nexpected\n%x", got, want)
+	}
+	if got := capabilities(config[:0xa0+11]); !slices.Equal(got, []int{0x80}) {
+		t.Errorf("a space that ends within a capability has them at %#x", got)
 	}
 }
 

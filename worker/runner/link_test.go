@@ -77,6 +77,16 @@ func TestRoundsOfALinkTestFillItsTime(t *testing.T) {
 	expectKnown(t, "mean", []float64{mean(nil), mean([]float64{3}), mean([]float64{1, 2, 9})}, []float64{0, 3, 4})
 }
 
+// A message's latency is half of its round trip, so only the clock shows when the time is over.
+func TestALatencyTestEndsByTheClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &scriptedPair{seconds: []float64{0.01}, after: func(int) { time.Sleep(100 * time.Millisecond) }}
+		got, err := timePair(p, rdma.Test{Latency: true}, 5, 2)
+		must(t, err)
+		expectKnown(t, "messages", got.Messages, 5*20)
+	})
+}
+
 // A roundNumberPair gives each message the number of its round as its time.
 type roundNumberPair struct{ round float64 }
 
