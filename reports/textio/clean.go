@@ -62,7 +62,7 @@ func (c *cleaner) append(out []byte) ([]byte, error) {
 	out, rest := c.clean(out, in, err != nil)
 	c.kept = copy(c.raw, rest)
 	if err != nil && c.returns > 0 {
-		out = c.flushReturns(out, 0)
+		out = c.flushReturns(out, len(out))
 	}
 	return out, err
 }

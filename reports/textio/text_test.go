@@ -249,6 +249,20 @@ func TestRoot(t *testing.T) {
 	}
 }
 
+func TestTruncatedLineEndsInBlanksAndACarriageReturn(t *testing.T) {
+	const limit = 16
+	for blanks := range limit {
+		want := strings.Repeat("x", limit-blanks) + strings.Repeat(" ", blanks)
+		text, err := New(strings.NewReader(want+"rest\r"), "log")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if line, err := text.Next(limit); string(line) != want || err != nil || !text.Truncated {
+			t.Errorf("%d blanks: %q, %v", blanks, line, err)
+		}
+	}
+}
+
 func FuzzText(f *testing.F) {
 	for _, save := range encodings {
 		f.Add(save("size,time\n8,3"))
