@@ -245,8 +245,8 @@ func TestPortThatWasFastWithTwoPartners(t *testing.T) {
 		for i := range f.Bandwidth {
 			f.Bandwidth[i].Test = 0
 		}
-		if r = reportOf(t, &f.Table, limitOf40()); slices.Contains(r.Good, "n0") {
-			t.Errorf("%s: n0 passes in a table without the order of its tests: %+v", name, r.Findings())
+		if r = reportOf(t, &f.Table, limitOf40()); !slices.Equal(failedAlone(r), []string{"n0"}) {
+			t.Errorf("%s: without the order of the tests, n0 must be outvoted: %+v", name, r.Findings())
 		}
 	}
 }

@@ -115,11 +115,13 @@ func TestSwitchdev(t *testing.T) {
 		{name: "one of those is dead", planes: 2, add: switchPerPlane(2), change: func(b *switchdevBoard) { b.uplink(0, 1, "down") },
 			data: "vf0_0 200/0, vf0_1 200/0, vf1_0 200/0, vf1_1 200/0", findings: "fail vf0_1 port 1 uplink eth0p1"},
 		{name: "a NIC lacks its virtual function", planes: 4, add: onlyOneVirtual, data: "vf0 800/0", findings: "fail NIC 0000:14:00.0"},
-		{name: "one of another model does", planes: 4, add: onlyOneVirtual, data: "vf0 800/0", findings: "warn NIC 0000:14:00.0",
+		{name: "it has no link either", planes: 1, add: onlyOneVirtual, change: func(b *switchdevBoard) { b.uplink(1, 0, "down") },
+			data: "vf0 200/0", findings: "fail NIC 0000:14:00.0"},
+		{name: "it is of another model", planes: 4, add: onlyOneVirtual, data: "vf0 800/0", findings: "warn NIC 0000:14:00.0",
 			change: func(b *switchdevBoard) { b.put("%s/device: 0xa2dc", b.dir(1, 0)) }},
-		{name: "one on another board does", planes: 4, add: onlyOneVirtual, data: "vf0 800/0", findings: "warn NIC 0000:14:00.0",
+		{name: "it is on another board", planes: 4, add: onlyOneVirtual, data: "vf0 800/0", findings: "warn NIC 0000:14:00.0",
 			change: func(b *switchdevBoard) { b.put("%s/infiniband/rep1/board_id: MT_0000000884", b.dir(1, 0)) }},
-		{name: "all NICs do", planes: 4, findings: "fail NIC 0000:04:00.0, fail NIC 0000:14:00.0",
+		{name: "all NICs lack it", planes: 4, findings: "fail NIC 0000:04:00.0, fail NIC 0000:14:00.0",
 			add: func(b *switchdevBoard, nic int) { b.roce(nic, 0, fmt.Sprint("rep", nic), "0x00000000", 12) }},
 		{name: "a pod has it", planes: 4, add: onlyOneVirtual, data: "vf0 800/0", change: func(b *switchdevBoard) {
 			b.put("%s/virtfn0 -> ../0000:14:00.4", b.dir(1, 0))
