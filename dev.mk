@@ -502,7 +502,7 @@ echarts: ## bundle the chart library
 demo: build ## renew the manual's outputs, sample pages and pictures
 	go test -count=1 -timeout 25m -parallel 1 -run 'TestManual$$|TestHTMLOfCertificate|TestSamplePages|TestSweepOfTheGuide|TestRenewExamples' ./cmd/busbw -samples
 	d=$$(mktemp -d); trap "rm -rf $$d" EXIT; ./bin/busbw run --config= --output $$d/run.jsonl >/dev/null && ./bin/busbw report --format html $$d/run.jsonl >$$d/page.html && \
-	  shoot() { chromium --headless $$(test $$(id -u) != 0 || echo --no-sandbox) --disable-gpu --hide-scrollbars --user-data-dir=$$d/chromium --window-size=1200,1000 --virtual-time-budget=8000 --run-all-compositor-stages-before-draw \
+	  shoot() { chromium --headless $$(test $$(id -u) != 0 || echo --no-sandbox) --disable-gpu --hide-scrollbars --user-data-dir=$$d/chromium --window-size=1200,1000 --timeout=3000 \
 	  --screenshot=$(CURDIR)/docs/$$1 file://$$2 2>$$d/log || { cat $$d/log; exit 1; }; } && \
 	  shoot report.png $$d/page.html && shoot acceptance.png $(CURDIR)/docs/samples/acceptance.html
 
