@@ -45,3 +45,14 @@ func TestWhenLinksCanExplainALaterTest(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowLinksExcuseNeitherTheFabricNorAPortOfThePairs(t *testing.T) {
+	in := Input{Pairs: &pairs.Report{Culprits: []pairs.Culprit{{Kind: pairs.Uplink, GBps: 42, Want: 45}}}}
+	for _, f := range []record.Finding{{ID: findingid.Limit}, {ID: findingid.Pairs, Node: "a"}} {
+		f.Verdict, f.Measured.Network, f.Measured.Collective.Nodes = record.Fail, true, 4
+		p := &problem{finding: f}
+		if in.doubtNode(p); p.finding.Measured.OfPaths {
+			t.Errorf("the paths excuse %s of the node %q", f.ID, f.Node)
+		}
+	}
+}

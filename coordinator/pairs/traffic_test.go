@@ -178,6 +178,17 @@ func TestASlowPortIsNoWitnessOfOtherTraffic(t *testing.T) {
 	}
 }
 
+// Witnesses with a common node could not show traffic, because that node would explain them.
+func TestWitnessesOfTrafficShareNoNode(t *testing.T) {
+	for _, common := range []int{0, 7} {
+		x := traffic{Table: &newTimedFabric(8, 1, nil).Table, slow: []Sample{{A: 3, B: 4}, {A: 5, B: 6}}}
+		for partner := 1; partner <= 3; partner++ {
+			x.slow = append(x.slow, slices.Repeat([]Sample{{A: common, B: partner}}, 2)...)
+		}
+		expectDisjoint(t, sliceutil.Map(x.witnesses(), func(p indexPair) [2]int { return [2]int{p.a, p.b} }))
+	}
+}
+
 func TestPairsMustBeSlowAndVaryAlone(t *testing.T) {
 	for name, c := range map[string]struct {
 		gbps             []float64 // of one pair, alone
@@ -187,6 +198,9 @@ func TestPairsMustBeSlowAndVaryAlone(t *testing.T) {
 		"in half of the tests":    {[]float64{30, 48, 40, 48}, true, false},
 		"in less than half":       {[]float64{30, 48, 40, 48, 48}, false, false},
 		"the same loss":           {[]float64{30, 30, 30, 30}, false, false},
+		"the same loss, 17 times": {slices.Repeat([]float64{30}, 17), false, false},
+		"the same loss, 18 times": {slices.Repeat([]float64{30}, 18), false, true},
+		"varying, 18 times":       {slices.Repeat([]float64{30, 40}, 9), true, false},
 		"fast twice":              {[]float64{48, 48}, false, false},
 		"fast as often as needed": {[]float64{48, 48, 48}, false, true},
 	} {

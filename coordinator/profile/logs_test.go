@@ -77,3 +77,16 @@ func TestEachOtherGPUModelWarnsOnce(t *testing.T) {
 	found := (&Profile{GPUs: &GPUs{Product: "H100"}}).otherModels(results)
 	expectThat(t, "two models", ":warn :warn A100 B200", foundAs(findingid.Hardware, found...), found[0].Got, found[1].Got)
 }
+
+func TestOnlyAProfileWithGPUsHasPartsOfANode(t *testing.T) {
+	limit, row := &Limit{Percent: Share{Network: 80}}, logRow("all_reduce", 2, 4, 1<<30, 50)
+	test := &measurement{result: &row, nodes: 2, scope: record.GlobalScope}
+	for p, want := range map[*Profile]int{{GPUs: &GPUs{Count: 8}}: 2, {GPUs: &GPUs{Count: 2}}: 0, {}: 0} {
+		if got := p.partOfGPUs(limit, test); got != want {
+			t.Errorf("of the GPUs %+v, the part is %d, want %d", p.GPUs, got, want)
+		}
+		if got := p.partOfGPUs(&Limit{AtLeast: 300}, test); got != 0 {
+			t.Errorf("a part of %d GPUs lowers a limit in GB/s", got)
+		}
+	}
+}

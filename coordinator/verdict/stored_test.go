@@ -14,6 +14,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/recordtest"
 	"busbw/reports/store"
 )
 
@@ -85,6 +86,16 @@ func pairTest(run string, change func(*record.Result)) (all []record.Result) {
 		}
 	}
 	return all
+}
+
+func TestPassingPairsKeepTheGapsOfARunBesideThem(t *testing.T) {
+	staged := recordtest.HGXH100(2).Result(record.GlobalScope, record.NCCLEngine, 8<<30)
+	staged.Run, staged.Link, staged.Seconds = "run", record.LinkVerbs, []float64{0.04}
+	staged.Gaps = record.Gaps{record.GapGPUDirect: "no driver"}
+	alone, both := ofFile("file", nil, staged), ofFile("file", nil, append(pairTest("pairs", func(*record.Result) {}), staged)...)
+	if alone.Unjudged == "" || !strings.Contains(both.Unjudged, alone.Unjudged) {
+		t.Errorf("beside the pairs, %q is not judged; alone, %q", both.Unjudged, alone.Unjudged)
+	}
 }
 
 func TestEveryPairTestOfAReportCounts(t *testing.T) {
