@@ -171,3 +171,18 @@ func TestSlowNodesOfBlocksMeetEachOther(t *testing.T) {
 		}
 	})
 }
+
+// Colliding routes and an uplink that slows down in the usual rounds leave many slow paths, and only those are repeated.
+func TestRepeatsAcrossASlowUplinkFailNoPort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	for _, seed := range []uint64{17045, 530054} {
+		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
+			n := newDeliveryTally()
+			if fabricRows()[0].play(t, seed, n); n.wronged > 0 || n.accepted > 0 {
+				t.Errorf("repeat: make test-deliveries ROWS=%s FIRST_SEED=%d DELIVERIES=1", slowUplinkRow, seed)
+			}
+		})
+	}
+}

@@ -3,6 +3,8 @@ package pairs
 import (
 	"slices"
 
+	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -62,4 +64,27 @@ func (l *locator) classify() []state {
 func (l *locator) isAtTheLimit(u int) bool {
 	typical := l.medianOf([]int{u})
 	return !slices.ContainsFunc(l.observed[u], func(m observation) bool { return straggler.PairBandwidth.Slow(typical, m.value) })
+}
+
+// doubtPortsThatWereFast leaves only a warning for such ports beside slow links. The confirmations repeat only slow paths, so a
+// healthy port can seem to have been slow with everyone since.
+func (t *Table) doubtPortsThatWereFast(r *Report) {
+	if !r.HasSlowLinks() {
+		return
+	}
+	for _, c := range sliceutil.Pointers(r.Culprits) {
+		if c.failsWithoutTrial() && t.wasFastThroughout(c) {
+			c.weaken(slowLinksExplain)
+		}
+	}
+}
+
+// wasFastThroughout reports whether each unit of a port or node has met its limit with two partners, and not only through noise.
+func (t *Table) wasFastThroughout(c *Culprit) bool {
+	node := slices.Index(t.Nodes, c.Nodes[0])
+	courses := t.courses(func(s Sample) bool { return s.Value < c.Want || !straggler.PairBandwidth.Slow(c.GBps, s.Value) })
+	covered := sliceutil.Filter(t.Bandwidth, func(s Sample) bool { return c.Covers(t, s) })
+	return covered != nil && sliceutil.All(covered, func(s Sample) bool {
+		return courses[t.units(s)[stats.Bit(s.A != node)]].wasFast()
+	})
 }

@@ -17,9 +17,8 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 		if c.Unsteady == nil && !c.wasFaster && !slices.ContainsFunc(r.Culprits, c.repeats) {
 			c.wasFaster, c.Why = true, append(slices.Clone(c.Why), "it was faster in the pair stage")
 		}
-		failsWithoutTrial := c.isInOneNode() && c.wasFaster && c.Unsteady == nil && c.Verdict == record.Fail
-		if failsWithoutTrial && r.HasSlowLinks() {
-			c.weaken("slow links between switches can explain it")
+		if c.wasFaster && c.failsWithoutTrial() && r.HasSlowLinks() {
+			c.weaken(slowLinksExplain)
 		}
 		both.addLaterCulprit(c)
 	}
@@ -38,6 +37,13 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 	both.SlowTests = sliceutil.Distinct(slices.Concat(r.SlowTests, later.SlowTests))
 	both.HoldBusy(later.Busy)
 	return &both
+}
+
+const slowLinksExplain = "slow links between switches can explain it"
+
+// failsWithoutTrial reports whether a port or node fails only for being slow, without a control that was fast meanwhile.
+func (c *Culprit) failsWithoutTrial() bool {
+	return c.isInOneNode() && c.Verdict == record.Fail && c.Unsteady == nil && c.GBps > FailedGBps
 }
 
 // HasSlowLinks reports whether anything outside one node is slow, which can make a healthy node slow in a later test. A limit that

@@ -373,6 +373,43 @@ func TestLaterSearchBesideASlowUplinkFailsAPortOnlyByItsTrial(t *testing.T) {
 	}
 }
 
+func TestSlowLinksExcuseOnlyAPortThatWasFastWithTwoPartners(t *testing.T) {
+	path := Culprit{Kind: Path, Nodes: []string{"n4", "n5"}, Verdict: record.Fail, GBps: 24, Want: 45}
+	for name, c := range map[string]struct {
+		fastWith     []int // on each rail
+		fast, gbps   float64
+		hasSlowLinks bool
+		want         record.Verdict
+	}{
+		"fast with two":             {[]int{2, 2}, 48, 24, true, record.Warn},
+		"no slow link":              {[]int{2, 2}, 48, 24, false, record.Fail},
+		"always slow":               {[]int{0, 0}, 48, 24, true, record.Fail},
+		"fast with one":             {[]int{1, 1}, 48, 24, true, record.Fail},
+		"one rail is always slow":   {[]int{2, 0}, 48, 24, true, record.Fail},
+		"only noise has lifted it":  {[]int{2, 2}, 45.1, 44.5, true, record.Fail},
+		"faster, below the limit":   {[]int{2, 2}, 40, 24, true, record.Fail},
+		"it no longer carries data": {[]int{2, 2}, 48, 0, true, record.Fail},
+	} {
+		f := newTimedFabric(6, 2, func(s Sample, _ float64) float64 {
+			switch {
+			case min(s.A, s.B) > 0:
+				return 1
+			case s.A+s.B <= c.fastWith[s.Rail]:
+				return c.fast / 48
+			}
+			return c.gbps / 48
+		})
+		f.measureUsual(Rounds(6, 0)...)
+		r := Report{Culprits: []Culprit{{Kind: Node, Nodes: []string{"n0"}, Verdict: record.Fail, GBps: c.gbps, Want: 45}}}
+		if c.hasSlowLinks {
+			r.Culprits = append(r.Culprits, path)
+		}
+		if f.doubtPortsThatWereFast(&r); r.Culprits[0].Verdict != c.want {
+			t.Errorf("%s: %s, want %s", name, r.Culprits[0].Verdict, c.want)
+		}
+	}
+}
+
 func TestALinkIsSlowAgainstTheTypicalPair(t *testing.T) {
 	for typical, want := range map[float64]bool{48: true, 42.5: false} {
 		r := Report{Levels: []Level{{Typical: typical}}, Culprits: []Culprit{{Kind: Uplink, Verdict: record.Fail, GBps: 42, Want: 43}}}
