@@ -410,6 +410,17 @@ func TestSlowLinksExcuseOnlyAPortThatWasFastWithTwoPartners(t *testing.T) {
 	}
 }
 
+func TestSlowLinksExcuseNeitherATrialNorThemselves(t *testing.T) {
+	f := newTimedFabric(6, 1, slowWhen(1, anyPair, always))
+	f.measureUsual(Rounds(6, 0)...)
+	r := Report{Culprits: []Culprit{
+		{Kind: Port, Nodes: []string{"n0"}, Verdict: record.Fail, GBps: 24, Want: 45, Unsteady: &Dips{Slow: 20, Tests: 90}},
+		{Kind: Path, Nodes: []string{"n4", "n5"}, Verdict: record.Fail, GBps: 24, Want: 45},
+	}}
+	f.doubtPortsThatWereFast(&r)
+	expectValues(t, "fail fail", r.Culprits[0].Verdict, r.Culprits[1].Verdict)
+}
+
 func TestALinkIsSlowAgainstTheTypicalPair(t *testing.T) {
 	for typical, want := range map[float64]bool{48: true, 42.5: false} {
 		r := Report{Levels: []Level{{Typical: typical}}, Culprits: []Culprit{{Kind: Uplink, Verdict: record.Fail, GBps: 42, Want: 43}}}
