@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -24,9 +25,11 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
 	"busbw/reports/compare"
+	"busbw/reports/findingid"
 	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/skiptest"
 	"busbw/reports/store"
 )
 
@@ -55,10 +58,12 @@ func TestFilesOfReleases(t *testing.T) {
 	maps.Copy(fourth, third)
 	fifth := checks{"profiles with shares": checkStoredShares}
 	maps.Copy(fifth, fourth)
-	const oldest, newest = "89571d8", "6af551ee"
+	sixth := checks{"recording": checkStoredRecording} // TestRecordings has one of a GPU node
+	maps.Copy(sixth, fifth)
+	const oldest, newest = "89571d8", "bede2c93"
 	releases := map[string]checks{
 		oldest: first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, "70a2eeae": fifth, "4ae88aaf": fifth,
-		"35fba721": fifth, "5659901d": fifth, "a5fd8815": fifth, "6c8af531": fifth, newest: fifth,
+		"35fba721": fifth, "5659901d": fifth, "a5fd8815": fifth, "6c8af531": fifth, "6af551ee": fifth, newest: sixth,
 	}
 	for release, checks := range releases {
 		for name, check := range checks {
@@ -293,7 +298,7 @@ func checkStoredHistory(t *testing.T, f releaseFiles) {
 	const name = "watch.jsonl.zst"
 	rounds := map[string]int{
 		"4f6211a": 7, "133c6168": 9, "9bd7c39f": 6, "70a2eeae": 8, "4ae88aaf": 6, "35fba721": 5, "5659901d": 6, "a5fd8815": 6, "6c8af531": 6,
-		"6af551ee": 7,
+		"6af551ee": 7, "bede2c93": 6,
 	}[f.release]
 	count := 2 * rounds
 	stored := f.results(t, name, count)
@@ -360,6 +365,9 @@ func checkStoredSelftest(t *testing.T, f releaseFiles) {
 		} else if err != nil {
 			t.Fatal(err)
 		}
+		if strings.Contains(header.Name, "/nodes/") {
+			continue
+		}
 		data, err := io.ReadAll(archive)
 		if err = errors.Join(err, os.WriteFile(f.path(filepath.Base(header.Name)), data, 0o600)); err != nil {
 			t.Fatal(err)
@@ -367,6 +375,7 @@ func checkStoredSelftest(t *testing.T, f releaseFiles) {
 	}
 	counts := map[string]int{
 		"9bd7c39f": 16, "70a2eeae": 20, "4ae88aaf": 20, "35fba721": 20, "5659901d": 20, "a5fd8815": 20, "6c8af531": 20, "6af551ee": 20,
+		"bede2c93": 20,
 	}
 	f.results(t, "results.jsonl", counts[f.release])
 	f.run(t, exitOK, "report results.jsonl")
@@ -378,5 +387,31 @@ func checkStoredSelftest(t *testing.T, f releaseFiles) {
 	}
 	if last := outcomes[8]; last.Layer != selftest.DefaultRun || last.Status != selftest.Pass {
 		t.Errorf("the last layer is %+v", last)
+	}
+}
+
+// The recording in a selftest's archive gives the findings that its release found on the live machine.
+func checkStoredRecording(t *testing.T, f releaseFiles) {
+	if _, err := exec.LookPath("zstd"); err != nil {
+		skiptest.Missing(t, "zstd is not installed")
+	}
+	if out, err := exec.Command("tar", "xf", f.path("selftest.tar.zst"), "-C", f.dir, "--strip-components=1").CombinedOutput(); err != nil {
+		t.Fatalf("tar: %v\n%s", err, out)
+	}
+	var live, replayed struct{ Findings []record.Finding }
+	replay := f.run(t, exitOK, "check --root nodes/0-vm --format json")
+	if err := errors.Join(json.Unmarshal(f.read(t, "checks.json"), &live), json.Unmarshal([]byte(replay), &replayed)); err != nil {
+		t.Fatal(err)
+	}
+	if len(live.Findings) == 0 {
+		t.Fatal("checks.json has no findings")
+	}
+	for _, want := range live.Findings {
+		if want.ID == findingid.ClockOffset { // the coordinator measures it
+			continue
+		}
+		if !slices.ContainsFunc(replayed.Findings, func(g record.Finding) bool { return g.ID == want.ID && g.Verdict == want.Verdict }) {
+			t.Errorf("the replay lacks %s with the verdict %s", want.ID, want.Verdict)
+		}
 	}
 }

@@ -2,6 +2,6 @@ apiVersion: v2
 name: busbw
 description: Measures collectives of GPU clusters, and accepts their nodes
 type: application
-version: 1.10.0
-appVersion: "0.12"
+version: 1.11.0
+appVersion: "0.13"
 kubeVersion: ">=1.25.0-0"
