@@ -24,15 +24,19 @@ func (r *Result) HasSize() bool { return r.Bytes > 0 || r.Stated == nil || r.Err
 
 // Iterations returns the number of timed iterations, or 0 if it is unknown.
 func (r *Result) Iterations() int64 {
-	if r.Stated != nil && len(r.Seconds) <= 1 {
+	switch {
+	case r.Stated != nil && len(r.Seconds) <= 1:
 		return r.Stated.Iterations
+	case r.EndsOnly:
+		return int64(r.Batch)
 	}
 	return int64(len(r.Seconds))
 }
 
-// IsSummary reports whether m has no samples, because an imported log gives one time for all iterations of a
-// launch.
-func (m *Measurement) IsSummary() bool { return m.Stated != nil && m.Timed && m.Stats.N <= m.Launches }
+// IsSummary reports whether m has one time for all iterations of a launch, as most imported logs and results with EndsOnly do.
+func (m *Measurement) IsSummary() bool {
+	return (m.Stated != nil || m.EndsOnly) && m.Timed && m.Stats.N <= m.Launches
+}
 
 // Extremes returns the shortest and the longest iteration time. Each is nil if unknown.
 func (m *Measurement) Extremes() (least, most *float64) {
@@ -41,7 +45,7 @@ func (m *Measurement) Extremes() (least, most *float64) {
 		return nil, nil
 	case !m.IsSummary():
 		return &m.Stats.Min, &m.Stats.Max
-	case m.Launches == 1:
+	case m.Launches == 1 && m.Stated != nil:
 		return m.Stated.Min, m.Stated.Max
 	}
 	return nil, nil
@@ -49,7 +53,10 @@ func (m *Measurement) Extremes() (least, most *float64) {
 
 // P99 returns the 99th percentile of the iteration times, or nil if it is unknown.
 func (m *Measurement) P99() *float64 {
-	if m.IsSummary() && m.Launches == 1 {
+	switch {
+	case m.EndsOnly:
+		return nil
+	case m.IsSummary() && m.Launches == 1:
 		return m.Stated.P99
 	}
 	return m.Stats.P99
@@ -73,7 +80,7 @@ func (m *Measurement) Timing() string {
 		return "predicted"
 	case m.Stated == nil && m.Average != "":
 		return m.averageTiming()
-	case !m.IsSummary() && m.Stated == nil:
+	case m.Stated == nil:
 		return NativeTiming
 	case !m.IsSummary():
 		return "median of the iterations listed by " + m.tool()
@@ -83,7 +90,7 @@ func (m *Measurement) Timing() string {
 
 // IsMedian reports whether the time of m is a median of iterations.
 func (m *Measurement) IsMedian() bool {
-	if m.IsSummary() {
+	if m.IsSummary() && m.Stated != nil {
 		return m.Stated.Time == StatedMedian
 	}
 	return m.Average == ""

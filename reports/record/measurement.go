@@ -176,12 +176,13 @@ func (m *Measurement) MarkedNoisy() bool {
 
 // Unsettled reports whether the warm-up is known not to have settled.
 func (m *Measurement) Unsettled() bool {
-	untested := len(m.Pairs) > 0 && m.Warmup <= pairWarmup
+	untested := (len(m.Pairs) > 0 || m.Average != "") && m.Warmup <= shortWarmup
 	return !m.Settled && m.Stated == nil && !untested
 }
 
-// pairWarmup is the fixed warm-up of a round of pair tests. It has no two windows to compare, so it never settles.
-const pairWarmup = 2
+// shortWarmup is the longest warm-up that has no two windows to compare, and so never settles. Pair tests have such a
+// one, and so do the defaults of nccl-tests.
+const shortWarmup = 2
 
 // Name identifies m in a sentence: "broadcast 4 MiB cross tree".
 func (m *Measurement) Name() string {

@@ -67,6 +67,13 @@ type Result struct {
 	Average       string `json:"average,omitempty"`        // -a: how Seconds combine the ranks; absent: the slowest
 	// CPUSeconds is the time that the host takes to queue one collective (-C).
 	CPUSeconds *float64 `json:"cpu_seconds,omitempty"`
+	// EndsOnly is set if only the ends of the queued iterations were timed, as nccl-tests does. Seconds then has one
+	// sample, which is the mean of Batch iterations. Other results of busbw that are Pipelined on GPUs have a timed event
+	// after each sample.
+	EndsOnly bool `json:"ends_only,omitempty"`
+	Batch    int  `json:"batch,omitempty"`
+	// EmptyRows is set if the run measured the sizes that nccl-tests rounds down to 0 as it does, with Bytes 0.
+	EmptyRows bool `json:"empty_rows,omitempty"`
 
 	Mode       string      `json:"mode"`                     // how iterations are separated: Pipelined, or another of that list
 	Start      string      `json:"start,omitempty"`          // "agreed" if times count from a common start; absent if from each rank's own
@@ -258,8 +265,8 @@ func (r *Result) Check() error {
 	case r.Ranks < 1 && (r.Stated == nil || r.Ranks < 0) || r.Nodes < 0 || r.Groups < 0 || max(r.Ranks, r.Nodes, r.Groups) > MaxRanks:
 		return fmt.Errorf("%d ranks, %d nodes, %d groups: expected at least 1 rank and at most %d of each", r.Ranks,
 			r.Nodes, r.Groups, MaxRanks)
-	case r.Planned < 0:
-		return fmt.Errorf("%d records planned: expected no negative number", r.Planned)
+	case r.Planned < 0 || r.Batch < 0:
+		return fmt.Errorf("%d records planned, a batch of %d iterations: expected no negative number", r.Planned, r.Batch)
 	case r.Minimum < 0 || r.Minimum > MaxNumber:
 		return fmt.Errorf("minimum of %g GB/s: expected 0 to %g", r.Minimum, MaxNumber)
 	case r.Bytes < 0 || r.Asked < 0 || r.Count < 0:
@@ -386,7 +393,7 @@ func (r *Result) Key() string {
 	}
 	return fmt.Sprintf("%q", []string{
 		r.Run, r.Op, r.Algorithm, strconv.FormatBool(r.Auto), r.Engine, r.Scope, r.Memory, r.Dtype, r.Redop, root,
-		fmt.Sprint(r.Ranks, r.Nodes, r.Groups, r.Pairs, r.Bytes, r.InPlace, r.Aggregate, r.Config), r.Mode + r.Variant(),
+		fmt.Sprint(r.Ranks, r.Nodes, r.Groups, r.Pairs, r.Bytes, r.Asked, r.InPlace, r.Aggregate, r.Config), r.Mode + r.Variant(),
 	})
 }
 

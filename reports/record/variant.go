@@ -47,6 +47,19 @@ func (r *Result) describeVariant(rule SplitRule) string {
 	return strings.Join(parts, ", ")
 }
 
+// IsPlain reports whether r has no split and no option of nccl-tests, except for its default -a 1. Such a result says as
+// much about a cluster as a log of nccl-tests does.
+func (r *Result) IsPlain() bool { return r.VariantBeyondDefaults() == "" }
+
+// VariantBeyondDefaults is Variant without -a 1, which is the default of nccl-tests and which its logs do not show.
+func (r *Result) VariantBeyondDefaults() string {
+	plain := *r
+	if plain.Average == AverageMean {
+		plain.Average = ""
+	}
+	return plain.Variant()
+}
+
 // LaunchTime returns the time of one launch in seconds: the median of its iterations, or their mean with -a.
 // r must have samples.
 func (r *Result) LaunchTime() float64 {
