@@ -393,7 +393,7 @@ func (r *Result) Key() string {
 	}
 	return fmt.Sprintf("%q", []string{
 		r.Run, r.Op, r.Algorithm, strconv.FormatBool(r.Auto), r.Engine, r.Scope, r.Memory, r.Dtype, r.Redop, root,
-		fmt.Sprint(r.Ranks, r.Nodes, r.Groups, r.Pairs, r.Bytes, r.Asked, r.InPlace, r.Aggregate, r.Config), r.Mode + r.Variant(),
+		fmt.Sprint(r.Ranks, r.Nodes, r.Groups, r.Pairs, r.RowBytes(), r.InPlace, r.Aggregate, r.Config), r.Mode + r.Variant(),
 	})
 }
 
@@ -409,6 +409,14 @@ func (r *Result) RequestedAlgorithm() string {
 func (r *Result) RequestedBytes() int64 {
 	if r.Asked > 0 {
 		return r.Asked
+	}
+	return r.Bytes
+}
+
+// RowBytes tells the sizes of a run apart. With EmptyRows, sizes that round to the same Bytes each have a row, as in nccl-tests.
+func (r *Result) RowBytes() int64 {
+	if r.EmptyRows {
+		return r.RequestedBytes()
 	}
 	return r.Bytes
 }
