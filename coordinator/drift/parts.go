@@ -55,7 +55,9 @@ const (
 	usualQuantile = 0.75
 	// pathQuantile selects the typical time of a path. It is not the median: the path may have been slow half of the time.
 	pathQuantile = 0.1
-	// minPathSamples is the least number of transfers from which a path has a typical time of its own.
+	// slowPathQuantile selects the time of the slow paths of a healthy network. It leaves out a few disturbed transfers.
+	slowPathQuantile = 0.9
+	// minPathSamples is the least number of transfers from which the typical time of a path is its own, however slow.
 	minPathSamples = minBaselineRounds / 2
 	// scoreMarginShare is the fraction of the margin for drift from which a round counts as slow when ports are ranked.
 	scoreMarginShare = 0.5
@@ -237,9 +239,16 @@ func (s *partSearch) dependsOnPartner(port portSide, intervals []SlowInterval) b
 	for len(samples) > 0 && s.ratio[samples[len(samples)-1]] <= least { // it may have recovered
 		samples = samples[:len(samples)-1]
 	}
+	if len(samples) == 0 {
+		return false
+	}
+	// A path through shared uplinks may always have been as slow as the port is now. It has not stayed fast.
+	slowed := sliceutil.Filter(samples, func(i int) bool { return s.ratio[i] > least })
+	slowSeconds := quantile(sliceutil.Map(slowed, func(i int) float64 { return s.all[i].seconds }), slowPathQuantile)
+	leastSeconds := slowSeconds * least / intervals[0].Factor
 	for _, i := range samples {
 		partner := s.all[i].a + s.all[i].b - port.node
-		m, isSlow := with[partner], s.ratio[i] > least
+		m, isSlow := with[partner], s.ratio[i] > least || s.all[i].seconds > leastSeconds
 		with[partner] = meetings{m.slow + stats.Bit(isSlow), m.fast + stats.Bit(!isSlow)}
 	}
 	var fastPartners, repeats, exceptions int
@@ -266,26 +275,43 @@ func (s *partSearch) remove(ports []portSide, intervals []SlowInterval, explaine
 	return slices.Compact(slices.Sorted(slices.Values(partners)))
 }
 
-// relativeTimes returns the time of each transfer relative to the typical time of its path, or of all paths if its
-// own has few samples.
+// relativeTimes returns the time of each transfer relative to the typical time of its path. A path with few samples may have been
+// slow in all of them, so its typical time is at most that of the slow paths at the start.
 func relativeTimes(all []sample) []float64 {
+	if len(all) == 0 {
+		return nil
+	}
 	type way struct{ a, b, rail int }
-	by, seconds := map[way][]int{}, make([]float64, len(all))
+	by := map[way][]int{}
 	for i, s := range all {
 		k := way{s.a, s.b, s.rail}
-		by[k], seconds[i] = append(by[k], i), s.seconds
+		by[k] = append(by[k], i)
 	}
-	out, ofAll := make([]float64, len(all)), stats.Median(seconds)
+	out, atStart := make([]float64, len(all)), slowPathsAtStart(all)
 	for _, samples := range by {
-		typical := ofAll
-		if len(samples) >= minPathSamples {
-			typical = quantile(sliceutil.Map(samples, func(i int) float64 { return seconds[i] }), pathQuantile)
+		typical := quantile(sliceutil.Map(samples, func(i int) float64 { return all[i].seconds }), pathQuantile)
+		if len(samples) < minPathSamples {
+			typical = min(typical, atStart)
 		}
 		for _, i := range samples {
-			out[i] = seconds[i] / typical
+			out[i] = all[i].seconds / typical
 		}
 	}
 	return out
+}
+
+// slowPathsAtStart returns the time of the slower paths among each port's first transfers. Paths through shared uplinks are slower
+// than the others from the start, and a series of such partners is no slowdown.
+func slowPathsAtStart(all []sample) float64 {
+	sent := map[portSide]int{}
+	var first []float64
+	for _, s := range all {
+		sender := s.ends()[0]
+		if sent[sender]++; sent[sender] <= minPathSamples {
+			first = append(first, s.seconds)
+		}
+	}
+	return quantile(first, slowPathQuantile)
 }
 
 // slownessScore rates how slow a series is in the intervals. Consistency weighs most.

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"slices"
 )
 
@@ -22,10 +23,8 @@ func NewTurns() *Turns {
 // Next returns up to limit disjoint pairs, as indexes into free.
 func (t *Turns) Next(free []string, limit int) (out [][2]int) {
 	t.turn++
-	order := make([]int, len(free))
-	for i := range order {
-		order[i] = i
-	}
+	// Neighbors in the list often share a leaf. In that order, the first tests would avoid the uplinks, and later ones would seem slow.
+	order := rand.New(rand.NewPCG(0, 0)).Perm(len(free))
 	slices.SortStableFunc(order, func(a, b int) int {
 		return cmp.Or(t.last[free[a]]-t.last[free[b]], t.count[free[a]]-t.count[free[b]])
 	})

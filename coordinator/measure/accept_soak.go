@@ -13,7 +13,6 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
-	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/store"
@@ -63,7 +62,7 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 		if len(s.Nodes) != len(good) { // a failed node was dropped
 			taking = a.membersOf(good, s.Nodes)
 		}
-		order := pairs.Rounds(len(s.Nodes), 0)
+		order := soakRounds(len(s.Nodes))
 		b := &blockRun{acceptRun: a, bench: s, path: path, req: req}
 		shown := newTimeStatus(a.Errs, soakName, a.opts.Soak)
 		defer shown.Clear()

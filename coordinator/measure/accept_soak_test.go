@@ -175,3 +175,37 @@ func TestSoakKeepsTheWrongDataOfABrokenRound(t *testing.T) {
 		}
 	})
 }
+
+// The soak's partners are on the same leaf for some rounds, and then behind shared uplinks.
+func TestSoakOnSharedUplinks(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	cable := simcluster.Fault{Kind: simcluster.BadCable, Node: 9, Share: 0.3, From: 5 * time.Minute, InSoak: true}
+	for name, c := range map[string]struct {
+		nodes, leaf int
+		fabric      simcluster.Fabric
+		faults      []simcluster.Fault
+	}{
+		"48 healthy nodes":         {48, 24, simcluster.Oversubscribed, nil},
+		"48 healthy nodes on ECMP": {48, 16, simcluster.ECMP, nil},
+		"24 healthy nodes":         {24, 8, simcluster.Oversubscribed, nil},
+		"a cable goes bad":         {48, 24, simcluster.Oversubscribed, []simcluster.Fault{cable}},
+	} {
+		simulate(t, name, func(t *testing.T) {
+			a := newSiteAcceptance(t, 1, c.nodes, 1, c.fabric)
+			a.Network = simcluster.Network{Fabric: c.fabric, LeafNodes: c.leaf, Ratio: 2, QueuePairs: 1}
+			a.Faults, a.opts.Soak = c.faults, 10*time.Minute
+			if c.fabric == simcluster.Oversubscribed {
+				a.opts.MaxOversubscription = a.Ratio
+			}
+			want := []byte(strings.Repeat("p", c.nodes))
+			for _, f := range c.faults {
+				want[f.Node] = 'f'
+			}
+			if got := a.run(t); statusLetters(got.Report) != string(want) || got.OK() != (c.faults == nil) {
+				t.Errorf("statuses %s, expected %s\n%s", statusLetters(got.Report), want, screenOf(t, got.Report))
+			}
+		})
+	}
+}

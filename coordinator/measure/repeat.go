@@ -140,10 +140,7 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 	if err != nil {
 		return UsageError{err}
 	}
-	order := pairs.Rounds(len(r.nodes), 0)
-	if len(r.nodes) > ManyNodes {
-		order = pairs.Rounds(len(r.nodes), 12)
-	}
+	order := soakRounds(len(r.nodes))
 	if !r.testsPairs() {
 		order = nil
 	}
@@ -172,6 +169,9 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 	}
 	return ctx.Err()
 }
+
+// soakRounds returns the pairs through which a soak rotates. On many nodes they are few, so that each is soon compared with itself.
+func soakRounds(nodes int) [][][2]int { return pairs.Rounds(nodes, PairTests{}.roundsFor(nodes)) }
 
 func (r *repeater) testsPairs() bool {
 	return len(r.nodes) >= 3 && (len(r.req.Engines) == 0 || r.req.Engines[0] == record.NativeEngine)
