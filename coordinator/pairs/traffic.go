@@ -28,7 +28,7 @@ type traffic struct {
 	alone   []Sample // of those paths, slow or not, while no other nodes were tested
 }
 
-// newTraffic returns nil unless most ports were fast with two partners, and yet pairs of several nodes are slow.
+// newTraffic returns nil unless most ports were fast with some partner, and yet pairs of several nodes are slow.
 func (t *Table) newTraffic(l Limits) *traffic {
 	if !t.canShowUnsteady() {
 		return nil
@@ -36,7 +36,7 @@ func (t *Table) newTraffic(l Limits) *traffic {
 	x := &traffic{Table: t, limit: t.slowLimits(l)}
 	x.courses = t.courses(x.isSlow)
 	measured := sliceutil.Count(x.courses, func(c course) bool { return len(c.fastWith)+len(c.slowSince) > 0 })
-	if !isMost(sliceutil.Count(x.courses, func(c course) bool { return c.wasFast() }), measured) {
+	if !isMost(sliceutil.Count(x.courses, func(c course) bool { return len(c.fastWith) > 0 }), measured) {
 		return nil
 	}
 	wasSlow := map[railPath]bool{} // by each path that was measured

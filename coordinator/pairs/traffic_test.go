@@ -441,3 +441,12 @@ func TestSlowPortsMeetOnSharedLinks(t *testing.T) {
 		t.Errorf("n6 and n7 do not meet: %+v", r.Next)
 	}
 }
+
+func TestOtherTrafficWithTwoNodesPerLeaf(t *testing.T) {
+	for seed := range seedsOf(20) {
+		f := newTimedFabric([]int{4, 6}[seed%2], 4, trafficOn(seed, acrossLeavesOf(2), always))
+		if r := f.refine(t, 0, limitOf47()); !r.HasOtherTraffic || len(failedAlone(r)) > 0 {
+			t.Errorf("seed %d: expected other traffic, and no failed node: %+v", seed, r.Findings())
+		}
+	}
+}
