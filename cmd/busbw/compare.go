@@ -173,6 +173,7 @@ func (f *compareFlags) parse() (o compare.CompareOptions, gate float64, err erro
 		return o, 0, fmt.Errorf("--margin %q: %w", f.margin, err)
 	}
 	if f.failIf != "" {
+		o.Gated = true
 		what, v, _ := strings.Cut(f.failIf, "=")
 		if gate, err = percent(v); err != nil || what != compare.Slower {
 			return o, 0, fmt.Errorf("--fail-if %q: expected slower=PERCENT, for example slower=5%%", f.failIf)

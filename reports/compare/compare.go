@@ -18,6 +18,7 @@ import (
 type CompareOptions struct {
 	Margin float64 // smallest change of speed that counts as a difference; 0.02 is 2 %
 	Wire   float64 // line rate per rank in GB/s, for records without a rated limit; 0 if unknown
+	Gated  bool    // a gate needs a verdict, so hosts are pooled even if each input has one launch on each of the same hosts
 }
 
 // Comparison is the result of Compare. The first side is the baseline, and the others are variants.
@@ -34,6 +35,7 @@ type Comparison struct {
 	hasJob        bool       // a side is a training job
 	gaps          []gap      // one per side; nil with a job
 	carriers      []carrierChange
+	pooling       string // says that hosts were pooled
 }
 
 // Row is one case: an operation at one size in one scope.
@@ -88,8 +90,9 @@ const maxTimings = 4
 var ErrNothingInCommon = errors.New("nothing in common")
 
 // Compare compares each side with the first, case by case. Anything that varies within one case of one side, such
-// as an algorithm or a setting, splits that case into several rows. What differs only between sides is the subject
-// of the comparison, and is listed in Differ. Compare fails with ErrNothingInCommon, or if a side has no results.
+// as an algorithm or a setting, splits that case into several rows. Hosts do so only if they have enough launches.
+// What differs only between sides is the subject of the comparison, and is listed in Differ.
+// Compare fails with ErrNothingInCommon, or if a side has no results.
 func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	c := &Comparison{Margin: o.Margin}
 	for _, s := range sides {
@@ -111,11 +114,15 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	sides = withSameNames(sides)
 	c.Nodes = nodeRows(sides)
 	sides, c.Warnings = alignJobs(withScopes(withLoopback(sides)))
-	apart := varyingWithinSide(sides)
+	varying := varyingWithinSide(sides)
+	apart := sliceutil.Filter(varying, func(d string) bool { return d != hostsDimension })
 	cases, order := groupByCase(sides, apart)
+	hosts := matchHosts(cases, order, slices.Contains(varying, hostsDimension), o.Gated)
+	cases, order, sides = hosts.cases, hosts.order, hosts.withoutUnusedRuns(sides)
+	c.pooling = hosts.poolingNote()
 	measured := sliceutil.Map(sides, func(s Side) map[string]bool { return measuredOps(s.Results) })
 	for _, k := range order {
-		if row := newRow(cases[k], apart, o); row.comparable() && !isEarlyCrash(cases[k], measured) {
+		if row := hosts.newRow(k, apart, o); row.comparable() && !isEarlyCrash(cases[k], measured) {
 			c.Rows = append(c.Rows, row)
 		}
 	}

@@ -59,6 +59,9 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		out.Title, out.Behind = stalls, joinClauses(stalls, out.Behind)
 	}
 	out.Cost = c.costText()
+	if c.pooling != "" {
+		notes = append(notes, c.pooling)
+	}
 	if c.sequential {
 		notes = append(notes, "measured at different times: a change in the machine would look the same")
 	}

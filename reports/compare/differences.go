@@ -25,10 +25,10 @@ type Differ struct {
 // chosenDimensions are the dimensions that a user chooses, besides the settings in Config. They split a case into
 // rows if they vary within one side.
 var chosenDimensions = []string{"algorithm", "engine", layoutDimension, "memory", "mode", "aggregate", "options",
-	"ranks", "nodes", "groups", "hosts"}
+	"ranks", "nodes", "groups", hostsDimension}
 
 // nodeDimensions describe which nodes took part. Together they count as one difference.
-var nodeDimensions = []string{"ranks", "nodes", "groups", "hosts"}
+var nodeDimensions = []string{"ranks", "nodes", "groups", hostsDimension}
 
 // derivedDimensions are the version, and the dimensions that follow from others.
 var derivedDimensions = []string{"version", "link", "chosen algorithm", scheduleDimension}
@@ -41,7 +41,7 @@ const (
 
 // lacks reports whether a dimension does not apply to r, was not stored, or r failed before it was known.
 func lacks(r *record.Result, d string) bool {
-	if d == "hosts" {
+	if d == hostsDimension {
 		return record.IsUnnamed(r.Hosts)
 	}
 	neverRan := r.Error != "" && slices.Contains(derivedDimensions, d)
@@ -83,7 +83,7 @@ func dimension(r *record.Result, what string) string {
 		return strconv.Itoa(r.Nodes)
 	case "groups":
 		return strconv.Itoa(r.Groups)
-	case "hosts":
+	case hostsDimension:
 		return strings.Join(r.Hosts, " ")
 	case "version":
 		return r.Source
@@ -294,6 +294,9 @@ func caseField(r *record.Result, d string) string {
 // warnOfConfounders warns of anything that keeps a change from being attributed to one cause.
 func (c *Comparison) warnOfConfounders(sides []Side) {
 	c.warnOfMPI(sides)
+	if c.pooling != "" {
+		c.Warnings = append(c.Warnings, c.pooling)
+	}
 	for i := 1; i < len(sides); i++ {
 		var set []string
 		for _, d := range c.Differ {

@@ -47,6 +47,11 @@ func verdictFor(interval [2]float64, p, margin float64) string {
 	return Same
 }
 
+// isTestable reports whether the clearest difference between n and m launches is significant in one of so many tests.
+func isTestable(n, m, tests int) bool {
+	return min(n, m) >= stats.MinSamplesForInterval && float64(tests)*2*math.Exp(-stats.LnChoose(n+m, n)) < significanceLevel
+}
+
 // judge sets the verdict of one variant against the baseline in every row.
 func (c *Comparison) judge(side int) {
 	p := make([]float64, len(c.Rows))

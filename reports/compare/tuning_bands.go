@@ -32,7 +32,7 @@ func bandOf(size int64) int {
 // order and its reverse.
 func LeastLaunches(tests int) int {
 	n := stats.MinSamplesForInterval
-	for float64(tests)*2*math.Exp(-stats.LnChoose(2*n, n)) >= significanceLevel {
+	for !isTestable(n, n, tests) {
 		n += 2
 	}
 	return n
