@@ -48,7 +48,7 @@ type (
 		Skipped *junitMsg `xml:"skipped"`
 		Out     string    `xml:"system-out,omitempty"`
 
-		origin string // what tells it from cases of the same class and name: its node and device, or its run
+		origin string // what tells it from cases of the same class and name; it is the same in every run
 	}
 	junitMsg struct {
 		Type    string `xml:"type,attr,omitempty"`
@@ -79,7 +79,7 @@ func (s *junitSuites) write(w io.Writer) error {
 }
 
 // separateRepeats renames the cases that share a class and a name, because readers drop the repeats. It adds their origin, and a
-// number if that is not enough.
+// number if that is not enough. CI servers follow a case by its name, so no name has the id of a run.
 func (s *junitSuites) separateRepeats() {
 	type id struct{ class, name string }
 	var cases []*junitCase
@@ -87,19 +87,25 @@ func (s *junitSuites) separateRepeats() {
 	for _, suite := range s.Suites {
 		for i := range suite.Cases {
 			c := &suite.Cases[i]
-			c.origin = cmp.Or(c.origin, suite.Name)
 			cases = append(cases, c)
 			uses[id{c.Class, c.Name}]++
 		}
 	}
-	numbers := map[id]int{}
+	numbers, isTaken := map[id]int{}, map[id]bool{}
+	for unique, n := range uses {
+		isTaken[unique] = n == 1
+	}
 	for _, c := range sliceutil.Filter(cases, func(c *junitCase) bool { return uses[id{c.Class, c.Name}] > 1 }) {
-		base := id{c.Class, c.Name + " (" + c.origin + ")"}
-		for c.Name = base.name; uses[id{c.Class, c.Name}] > 0; {
-			numbers[base]++
-			c.Name = fmt.Sprintf("%s %d", base.name, numbers[base]+1)
+		numbered := "%s (%d)"
+		if c.origin != "" {
+			c.Name, numbered = c.Name+" ("+c.origin+")", "%s %d"
 		}
-		uses[id{c.Class, c.Name}]++
+		base := id{c.Class, c.Name}
+		for isTaken[id{c.Class, c.Name}] {
+			numbers[base]++
+			c.Name = fmt.Sprintf(numbered, base.name, numbers[base]+1)
+		}
+		isTaken[id{c.Class, c.Name}] = true
 	}
 }
 
@@ -124,8 +130,23 @@ func junitRun(run []record.Result) junitSuite {
 	if hosts := run[0].Hosts; len(hosts) > 0 {
 		suite.Host = textfmt.SanitizeNode(hosts[0])
 	}
-	suite.Cases = sliceutil.Map(sliceutil.Pointers(record.Measurements(run)), junitCaseOf)
+	hasSeveralNodes := len(record.NodesOf(run)) > 1
+	for _, m := range sliceutil.Pointers(record.Measurements(run)) {
+		c := junitCaseOf(m)
+		if m.Scope == record.DeviceScope && len(m.Hosts) == 1 {
+			c.origin = junitOrigin(m.Hosts[0], m.Config[record.DeviceName], hasSeveralNodes)
+		}
+		suite.Cases = append(suite.Cases, c)
+	}
 	return suite
+}
+
+// junitOrigin names a device, and its node only among several: a single one has a new name in each container.
+func junitOrigin(node, device string, hasSeveralNodes bool) string {
+	if !hasSeveralNodes {
+		node = ""
+	}
+	return textfmt.Printable(textfmt.Words(node, device))
 }
 
 func junitCaseOf(m *record.Measurement) junitCase {
@@ -147,7 +168,6 @@ func junitCaseOf(m *record.Measurement) junitCase {
 		Name:  textfmt.Words(size, place, m.RequestedAlgorithm(), m.Dtype, m.Redop, many(m.Ranks, "rank"), many(m.Nodes, "node")),
 	}
 	c.Name += variantSuffix(m)
-	c.origin = textfmt.SanitizeText(m.Run)
 	if m.Timed {
 		c.Seconds = fmtutil.CSVFloat(&m.Stats.Median)
 	}
@@ -185,16 +205,24 @@ func writeFindingsJUnit(w io.Writer, fs []record.Finding) error {
 
 func junitFindings(fs []record.Finding) junitSuites {
 	all := junitSuites{Name: "busbw check"}
+	isOfNode := func(f record.Finding) bool { return f.Node != "" }
 	nodeOf := func(f record.Finding) string { return cmp.Or(f.Node, "this node") }
+	hasSeveralNodes := len(sliceutil.Distinct(sliceutil.Map(sliceutil.Filter(fs, isOfNode), nodeOf))) > 1
 	for _, own := range sliceutil.GroupBy(fs, nodeOf) {
-		all.add(junitSuite{Name: textfmt.Printable(nodeOf(own[0])), Cases: sliceutil.Map(own, junitFinding)})
+		suite := junitSuite{Name: textfmt.Printable(nodeOf(own[0])), Cases: sliceutil.Map(own, junitFinding)}
+		for i, f := range own {
+			suite.Cases[i].origin = junitOrigin(f.Node, f.Device.String(), hasSeveralNodes)
+			if f.ID == findingid.HostName && !hasSeveralNodes {
+				suite.Cases[i].Name = "host name" // its subject has the name itself
+			}
+		}
+		all.add(suite)
 	}
 	return all
 }
 
 func junitFinding(f record.Finding) junitCase {
 	c := junitCase{Class: textfmt.Printable(f.ID), Name: textfmt.Printable(f.Subject)}
-	c.origin = textfmt.Printable(textfmt.Words(f.Node, f.Device.String()))
 	text := fmt.Sprintf("found: %s\nexpected: %s\n", textfmt.Printable(f.Got), textfmt.Printable(f.Want))
 	for _, e := range f.Evidence {
 		text += fmt.Sprintf("evidence: %s: %s\n", textfmt.Printable(e.From), textfmt.Printable(e.Value))
