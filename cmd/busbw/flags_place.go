@@ -32,6 +32,7 @@ type placeFlags struct {
 	allowOne     bool     // --local may start a single node
 	named        []string // nodes of --only and --expect, which are awaited and never left out
 	deadHosts    []string // hosts whose worker was found dead
+	newHostName  string   // see measure.Setup
 
 	reserveAtOnce bool // for a command that does not reserve its workers itself
 }
@@ -76,14 +77,24 @@ func (f *placeFlags) checkPlacement(req *bench.Request) error {
 // setup returns the measure.Setup for the selected nodes.
 func (f *placeFlags) setup(errs io.Writer) measure.Setup {
 	gather := func(ctx context.Context) (measure.Cluster, []cluster.Member, error) { return f.gather(ctx, errs) }
-	return measure.Setup{Gather: gather, Ranks: f.ranks, Source: "busbw " + version, Errs: errs}
+	return measure.Setup{Gather: gather, Ranks: f.ranks, Source: "busbw " + version, Errs: errs, NewHostName: f.newHostName}
 }
 
-// resumeName keeps the name under which an earlier release stored the results of this machine.
+// localName returns the name of the single node that --local starts, or "" if this machine has none.
+func (f *placeFlags) localName() string {
+	ownName, _ := os.Hostname()
+	return cmp.Or(f.cluster.host, ownName)
+}
+
+// resumeName gives a single local node the name that its stored results have. Each container and each Slurm job may have another.
 func (f *placeFlags) resumeName(storedHosts []string) {
-	if record.IsUnnamed(storedHosts) {
-		f.cluster.host = record.UnnamedNode
+	if nodes, _, _ := parseLocal(f.local); !f.cluster.isLocal() || nodes != 1 || len(storedHosts) != 1 {
+		return
 	}
+	if name := f.localName(); name != storedHosts[0] && !record.IsUnnamed(storedHosts) {
+		f.newHostName = name
+	}
+	f.cluster.host = storedHosts[0]
 }
 
 // maxLocalNodes bounds the workers that --local starts.
@@ -114,8 +125,7 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 			workers += " each"
 		}
 		fmt.Fprintf(errs, "starting %s on this machine\n", workers)
-		ownName, _ := os.Hostname() // without one, the node is local0
-		l, err := launch.StartLocal(ctx, launch.LocalOptions{Nodes: nodes, Ranks: ranks, Name: cmp.Or(f.cluster.host, ownName),
+		l, err := launch.StartLocal(ctx, launch.LocalOptions{Nodes: nodes, Ranks: ranks, Name: f.localName(),
 			Version: version, Log: logger(errs, slog.LevelWarn)})
 		if err != nil {
 			return nil, nil, err

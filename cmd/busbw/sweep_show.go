@@ -149,7 +149,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		case end == nil && c.Step().Kind != conclusion.NoStep:
 		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do
 			c.Propose(conclusion.StepUndecided, "sweep again without --launches: busbw then runs as many as a verdict needs")
-		case errors.Is(end, measure.ErrOtherNCCL):
+		case errors.Is(end, measure.ErrCannotResume):
 			c.Propose(conclusion.StepCorrect, conclusion.NextCorrect)
 		default:
 			c.Propose(conclusion.StepResume, measure.ResumeSweepCommand(s.Dir))

@@ -13,6 +13,11 @@ func (b *Bench) takeInventory() record.Inventory {
 		return nil
 	}
 	b.inventoried = true
+	return b.Inventory()
+}
+
+// Inventory returns the hardware and software of the opened nodes.
+func (b *Bench) Inventory() record.Inventory {
 	nodes := record.NodeInventories{}
 	for i, r := range b.opened {
 		nodes.Add(b.Nodes[i].Host, r.Inventory)

@@ -21,6 +21,9 @@ import (
 func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err error) {
 	defer func() {
 		res.Ended, res.Inventory, res.HostNames = time.Now().UTC(), b.takeInventory(), b.takeHostNames()
+		if b.LaunchNote != "" {
+			res.Notes, b.LaunchNote = append(slices.Clip(res.Notes), b.LaunchNote), ""
+		}
 		err = b.explainUnreached(c, err)
 	}()
 	b.byNode = nil

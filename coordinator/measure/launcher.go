@@ -33,7 +33,8 @@ type launcher struct {
 	yields         bool              // launches yield to any other command
 	interfaceNotes []string          // printed so far; see bench.NCCLInterfaceNotes
 	warnedOfRivals bool
-	header         []string // header lines of the last launch
+	header         []string    // header lines of the last launch
+	hostChange     *hostChange // nil unless Setup.NewHostName is set
 
 	deadline time.Time // of pairs and accept: no measurement starts after it
 	isStrict bool      // failed launches and confirmations do not move the deadline
@@ -95,6 +96,9 @@ func (l *launcher) launchOnce(
 		b.Calibration = l.known
 	}
 	if l.header, err = b.Open(ctx, session, req); err != nil {
+		return err
+	}
+	if err := l.hostChange.admit(b); err != nil {
 		return err
 	}
 	l.warnOfRivals(b)

@@ -50,6 +50,9 @@ type Setup struct {
 	Ranks  int       // per node; 0: as many as each worker offers
 	Source string    // "busbw VERSION"
 	Errs   io.Writer // receives progress and notes
+
+	// NewHostName is the own name of a single node that resumes a run or sweep under the name of another host; otherwise "".
+	NewHostName string
 }
 
 // UsageError reports an option that cannot be used as given.
@@ -59,6 +62,9 @@ func (u UsageError) Unwrap() error { return u.error }
 
 // ErrInterrupted is returned by a measurement that was interrupted before its first result.
 var ErrInterrupted = errors.New("interrupted: nothing was measured")
+
+// ErrCannotResume means that a resumed run or sweep would mix two versions of NCCL, or two kinds of node. Only a launch shows that.
+var ErrCannotResume = errors.New("cannot resume")
 
 // withCluster gathers the workers, calls do, and leaves the cluster in any case.
 func (s Setup) withCluster(ctx context.Context, id string, do func(*launcher) error) error {

@@ -1,7 +1,6 @@
 package measure
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,10 +9,6 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 )
-
-// ErrOtherNCCL means that a resumed run or sweep would mix two versions. The workers' environment chooses the library, so only a
-// launch shows that.
-var ErrOtherNCCL = errors.New("cannot resume with another NCCL")
 
 // storedNCCL returns the version of the stored results that asked for the same library as req, or "".
 func storedNCCL(stored []record.Result, req *bench.Request) string {
@@ -36,13 +31,13 @@ func ncclVersionOf(r *record.Result) string {
 	return strings.Join(slices.Compact(versions), " and ")
 }
 
-// checkSameNCCL returns ErrOtherNCCL unless a new result may join the stored ones.
+// checkSameNCCL returns ErrCannotResume unless a new result may join the stored ones.
 func (w workload) checkSameNCCL(r *record.Result) error {
 	now := ncclVersionOf(r)
 	if w.storedNCCL == "" || now == "" || now == w.storedNCCL {
 		return nil
 	}
-	return UsageError{fmt.Errorf("%w: the stored results are of %.80q, and the nodes now load %q; "+
+	return UsageError{fmt.Errorf("%w with another NCCL: the stored results are of %.80q, and the nodes now load %q; "+
 		"choose the first with %s or %s, or start again without --resume",
-		ErrOtherNCCL, w.storedNCCL, now, settings.PreloadName, settings.LibraryPathName)}
+		ErrCannotResume, w.storedNCCL, now, settings.PreloadName, settings.LibraryPathName)}
 }

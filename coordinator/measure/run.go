@@ -72,6 +72,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		}
 		if len(file.stored) > 0 {
 			l.resumeOrder(slices.MaxFunc(file.stored, func(a, b record.Result) int { return a.Nodes - b.Nodes }).Hosts)
+			l.noteHostChange(file.stored)
 		}
 		o = o.withSeriesScopes()
 		if o.ForProfile {

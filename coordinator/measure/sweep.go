@@ -163,6 +163,7 @@ func (s *sweep) prepare(ctx context.Context) error {
 	for _, f := range s.files {
 		stored = append(stored, f.results...)
 	}
+	s.noteHostChange(stored)
 	unexpanded := sliceutil.Map(s.opts.Requests, func(req *bench.Request) workload { return workload{req: req, nodes: nodes} })
 	if err := s.fitSizes(ctx, nodes, stored, unexpanded); err != nil {
 		return err
@@ -352,7 +353,7 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case errors.Is(err, ErrOtherNCCL):
+		case errors.Is(err, ErrCannotResume):
 			return err
 		case lost:
 			return fmt.Errorf("launch %d: %w; no setting caused this; when all workers are back and free, "+

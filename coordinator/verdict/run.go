@@ -99,7 +99,7 @@ func addEndOfRun(c *conclusion.Conclusion, results []record.Result, end error) {
 		c.Propose(conclusion.StepWithoutP2P, conclusion.NextWithoutP2P)
 	}
 	nothingWorked := !slices.ContainsFunc(results, func(r record.Result) bool { return r.Error == "" })
-	if c.Step().Kind == conclusion.StepResume && nothingWorked || errors.Is(end, measure.ErrOtherNCCL) {
+	if c.Step().Kind == conclusion.StepResume && nothingWorked || errors.Is(end, measure.ErrCannotResume) {
 		c.Propose(conclusion.StepUnfinished, conclusion.NextCorrect)
 	}
 }

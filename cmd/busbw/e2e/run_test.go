@@ -567,7 +567,7 @@ func checkSplitMask(t *testing.T, engine string) {
 	}
 }
 
-// A run on one node has its host name, unless it continues one of a release that stored none.
+// A run on one node has its host name, unless it continues one of another name, or of a release that stored none.
 func TestOneNodeHasItsName(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "r.jsonl")
@@ -593,4 +593,11 @@ func TestOneNodeHasItsName(t *testing.T) {
 	first, _, _ := strings.Cut(string(text), "\n")
 	clitest.WriteFile(t, path, strings.ReplaceAll(first, strconv.Quote(hosttest.Name(t)), `"local0"`)+"\n")
 	run("local0", "--sizes", "8", "--resume", path)
+
+	clitest.WriteFile(t, path, strings.ReplaceAll(first, strconv.Quote(hosttest.Name(t)), `"container-1"`)+"\n")
+	run("container-1", "--sizes", "8", "--resume", path)
+	all, _, _ := store.ReadFile(path)
+	if notes := strings.Join(all[1].Notes, "\n"); !strings.Contains(notes, "container-1") || !strings.Contains(notes, hosttest.Name(t)) {
+		t.Errorf("no note names both hosts: %q", notes)
+	}
 }

@@ -1,0 +1,72 @@
+package measure
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// A hostChange is a run or sweep on one node that resumes under another host name, as in a new container. The node keeps its
+// stored name, so that reports show one run.
+type hostChange struct {
+	from, to  string
+	ranks     int              // of the stored results; 0 without any
+	inventory record.Inventory // likewise
+}
+
+// noteHostChange has the launches verify and record that they continue the stored results on another host, if they do.
+func (l *launcher) noteHostChange(stored []record.Result) {
+	if l.NewHostName == "" {
+		return
+	}
+	l.hostChange = &hostChange{from: l.members[0].Host, to: l.NewHostName, inventory: record.NodeInventories{}.Inventory(stored)}
+	if results := record.WithoutIncidents(stored); len(results) > 0 {
+		l.hostChange.ranks = results[0].TotalRanks()
+	}
+}
+
+// admit returns ErrCannotResume unless an opened launch has the stored ranks and models. The launch then stores a note.
+func (c *hostChange) admit(b *bench.Bench) error {
+	if c == nil {
+		return nil
+	}
+	from, to := textfmt.SanitizeNode(c.from), textfmt.SanitizeNode(c.to)
+	refuse := func(what, had, has string) error {
+		return UsageError{fmt.Errorf("%w on %s: the %s is %s, but was %s on %s; resume on such a node, or start again without --resume",
+			ErrCannotResume, to, what, has, had, from)}
+	}
+	if ranks := launch.Ranks(b.Nodes); c.ranks > 0 && ranks != c.ranks {
+		return refuse("number of ranks", fmt.Sprint(c.ranks), fmt.Sprint(ranks))
+	}
+	for _, item := range []string{record.ItemGPU, record.ItemNIC} {
+		if had, has := modelsIn(c.inventory, item), modelsIn(b.Inventory(), item); had != "" && had != has {
+			return refuse(item, had, cmp.Or(has, "none"))
+		}
+	}
+	b.LaunchNote = fmt.Sprintf("began on host %s, and was resumed on host %s", from, to)
+	return nil
+}
+
+// modelsIn lists the models of an item without their counts, which depend on what a container is given.
+func modelsIn(inventory record.Inventory, name string) string {
+	models := map[string]int{}
+	for _, item := range inventory {
+		if item.Name != name {
+			continue
+		}
+		for _, v := range item.Values {
+			counts := textfmt.ParseCounts(v.Value)
+			if len(counts) == 0 {
+				counts[v.Value] = 1
+			}
+			maps.Copy(models, counts)
+		}
+	}
+	return textfmt.SanitizeText(textfmt.And(slices.Sorted(maps.Keys(models))))
+}
