@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -88,7 +89,7 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 	case r.OnNCCL():
 		r.Settings, r.Notes, err = settings.ForBothEngines(settings.NCCLEnviron(), r.Ops)
 	default:
-		r.Settings, r.Notes, err = settings.Environ()
+		r.Settings, r.Notes, err = settings.Parse(os.Environ())
 	}
 	if err != nil {
 		return nil, err

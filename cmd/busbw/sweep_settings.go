@@ -57,6 +57,7 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 		err := f.expand(matrix, fl)
 		return f.SweepOptions, err
 	}
+	matrix.NodesSet = matrix.Names() // until the nodes have answered, a variant that only unsets a variable may differ
 	return f.expand(matrix, fl)
 }
 

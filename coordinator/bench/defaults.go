@@ -28,24 +28,28 @@ const (
 func (b *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
 	hosts := launch.Hosts(b.Nodes)
 	d := &b.defaults
-	for _, v := range groupByValue(nodes) {
+	all := groupByValue(nodes)
+	for _, v := range all {
 		if !v.Unused {
 			d.effective = mergeEffective(d.effective, map[string]string{settings.CurrentName(v.Name): v.Value + " by " + v.From})
 		}
 		if !v.Unused || !b.req.OnNCCL() {
 			d.native = append(d.native, v)
 		}
-		if isInEnvironment(v) && b.req.OnNCCL() {
+		if b.req.OnNCCL() {
 			v.Unused = false
 			d.nccl = append(d.nccl, v)
 		}
 	}
-	return textfmt.AppendUnique(d.nccl.Lines(hosts), d.native.Lines(hosts)...)
+	if slices.Equal(b.req.Engines, []string{record.NCCLEngine}) {
+		return d.nccl.Lines(hosts)
+	}
+	return all.Lines(hosts)
 }
 
-// isInEnvironment reports whether a runner has a setting in its environment. NCCL reads the others from its files.
-func isInEnvironment(v record.NodeSetting) bool {
-	return v.From == record.WorkerEnvironment || v.From == record.IfaceFlag
+// isFromFile reports whether a setting comes from an nccl.conf file.
+func isFromFile(v record.NodeSetting) bool {
+	return v.From != record.WorkerEnvironment && v.From != record.IfaceFlag
 }
 
 // groupByValue returns each distinct setting of the nodes, with the nodes that have it.
@@ -117,7 +121,7 @@ func (d *nodeDefaults) addTo(res *record.Result) {
 // configName returns the key in a result's Config that a node's setting replaces, or "" if there is none.
 func configName(res *record.Result, v record.NodeSetting) string {
 	switch {
-	case !isInEnvironment(v) || v.Unused:
+	case isFromFile(v) || v.Unused:
 		return ""
 	case res.OnNCCL():
 		return v.Name

@@ -491,7 +491,7 @@ type NCCLReply struct {
 	Version string   `json:"version"`          // "2.23.4"
 	NoFP8   string   `json:"no_fp8,omitempty"` // why this NCCL cannot reduce 8-bit floats on the node's GPUs
 	IDs     [][]byte `json:"ids"`
-	Notes   []string `json:"notes,omitempty"` // settings from the node's nccl.conf files
+	Notes   []string `json:"notes,omitempty"` // what NCCL gets from nccl.conf files beyond Spec.Files
 }
 
 // GPUs describes the GPUs that a node's ranks would use.

@@ -1,7 +1,6 @@
 package launch
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,25 +12,53 @@ import (
 )
 
 // ApplyDefaults fills in the variables that the job does not set: from p.Iface, from own, the worker's environment,
-// and then from the node's nccl.conf files, as NCCL does. It lists them in p.Files.
+// and then from the node's nccl.conf files. It lists them in p.Files.
+//
+// NCCL gets the values of the files in its environment too. So it sees what is listed, although its versions read
+// different files, and a job can unset a variable.
 func (p *Spec) ApplyDefaults(own map[string]string, home string) error {
 	p.Files = nil
 	p.applyIface()
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		p.applyOwn(name, own)
 	}
-	named := cmp.Or(ncclenv.From(p.Variables()).ConfFile, own[ncclenv.ConfFileName])
-	for _, s := range settings.ReadConfFiles(settings.ConfFilePaths(named, home)) {
-		if !settings.IsPerNode(s.Name) || p.Settings == nil || p.sets(s.Name) || own[s.Name] != "" ||
-			slices.ContainsFunc(p.Files, func(f settings.FileSetting) bool { return settings.CurrentName(f.Name) == s.Name }) {
-			continue
+	for _, s := range settings.ReadConfFiles(settings.ConfFilePaths(p.Variables()[ncclenv.ConfFileName], home)) {
+		if err := p.applyFile(s); err != nil {
+			return err
 		}
-		if _, _, err := settings.Parse([]string{s.Name + "=" + s.Value}); err != nil {
-			return fmt.Errorf("%s: %w", s.File, err)
-		}
-		p.Settings[s.Name] = s.Value
-		p.Files = append(p.Files, s)
 	}
+	return nil
+}
+
+// applyFile applies one variable of an nccl.conf file, unless the job or the worker sets it.
+func (p *Spec) applyFile(s settings.FileSetting) error {
+	name := settings.CurrentName(s.Name)
+	isSameVariable := func(f settings.FileSetting) bool { return settings.CurrentName(f.Name) == name }
+	isSet := p.sets(s.Name) || p.sets(name) || slices.ContainsFunc(p.Files, isSameVariable)
+	isForNative := p.Settings != nil && settings.IsSupported(name) && !isSet
+	_, isSetForNCCL := p.NCCL[s.Name]
+	isForNCCL := p.NCCL != nil && !isSetForNCCL
+	if isForNCCL {
+		p.NCCL[s.Name] = s.Value
+	}
+	isReplaced := slices.Contains(settings.Reserved, name) // by the runner, which reads NCCL's log
+	if s.Value == "" || isReplaced || !isForNative && !isForNCCL {
+		return nil
+	}
+	switch _, _, err := settings.Parse([]string{s.Name + "=" + s.Value}); {
+	case !isForNative:
+		s.Unused = true
+	case settings.IsRunWide(name): // the coordinator takes it if all nodes agree
+		s.Unused = p.Settings[name] != s.Value
+	case err == nil:
+		p.Settings[name] = s.Value
+	case isForNCCL: // it may know values that the native engine does not
+		s.Unused = true
+	default:
+		return fmt.Errorf("%s: %w", s.File, err)
+	}
+	s.Value = record.RedactValue(s.Name, s.Value)
+	p.Files = append(p.Files, s)
 	return nil
 }
 
@@ -63,9 +90,9 @@ func (p *Spec) applyToNative(name string, own map[string]string) bool {
 	switch {
 	case !supported || p.Settings == nil || name != v.Name && own[v.Name] != "" || v.Check(value) != nil:
 		return false
-	case v.Name == ncclenv.ConfFileName, v.Group == ncclenv.GroupAddress: // the worker has chosen its address with these
+	case v.Group == ncclenv.GroupAddress: // the worker has chosen its address with these
 		return true
-	case v.Group == ncclenv.GroupRun: // the coordinator takes it if all nodes agree
+	case settings.IsRunWide(v.Name): // the coordinator takes it if all nodes agree
 		return p.Settings[v.Name] == value
 	}
 	p.Settings[v.Name] = value

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/settings"
+	"busbw/reports/record"
 )
 
 // The job comes first, then the worker's environment, then the node's files.
@@ -44,8 +45,43 @@ func TestWorkerDefaults(t *testing.T) {
 	job := map[string]string{"NCCL_IB_SL": "0", "NCCL_PROTO": "", "FI_PROVIDER": "tcp"}
 	want := maps.Clone(own)
 	maps.Copy(want, job)
+	want["NCCL_IB_TIMEOUT"], want["NCCL_NET_GDR_LEVEL"] = "22", "PIX"
 	p, listed = apply(job)
 	if !maps.Equal(p.NCCL, want) || strings.Contains(listed, "PROTO") || strings.Contains(fmt.Sprint(p.Files), "hush") {
 		t.Errorf("NCCL gets %v, want %v; listed: %v", p.NCCL, want, p.Files)
+	}
+}
+
+// For every combination of sources, NCCL gets the value of the first, and the list names it unless it is the job's.
+func TestPrecedenceOnNCCL(t *testing.T) {
+	const absent = "absent"
+	for _, name := range []string{"NCCL_ALGO", "NCCL_P2P_DISABLE", "NCCL_MAX_NCHANNELS", "NCCL_NVLS_ENABLE", "FI_PROVIDER"} {
+		for i := range 3 * 2 * 2 {
+			job, worker, file := []string{absent, "", "1"}[i%3], []string{absent, "2"}[i/3%2], []string{absent, "3"}[i/6]
+			p, own, home := Spec{Settings: map[string]string{}, NCCL: map[string]string{}}, map[string]string{}, t.TempDir()
+			var want, wantFrom string
+			if file != absent {
+				want, wantFrom = file, filepath.Join(home, ".nccl.conf")
+				if err := os.WriteFile(wantFrom, []byte(name+"="+file+"\n"+name+"=later\nTOKEN=hush\n"), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if worker != absent {
+				own[name], want, wantFrom = worker, worker, record.WorkerEnvironment
+			}
+			if job != absent {
+				p.NCCL[name], want, wantFrom = job, job, ""
+			}
+			if err := p.ApplyDefaults(own, home); err != nil {
+				t.Fatal(err)
+			}
+			from := ""
+			for _, f := range p.Files {
+				from += f.File
+			}
+			if p.NCCL[name] != want || from != wantFrom || len(p.NCCL) > 1 {
+				t.Errorf("%s: job %q, worker %q, file %q: NCCL gets %v, listed: %v", name, job, worker, file, p.NCCL, p.Files)
+			}
+		}
 	}
 }

@@ -32,7 +32,8 @@ type Spec struct {
 	Twins bool `json:"twins,omitempty"`
 	// Settings holds the effective value of each variable in ncclenv.All.
 	Settings map[string]string `json:"settings"`
-	// NCCL replaces Settings in the runner's environment for the nccl engine. It holds only what the user set.
+	// NCCL replaces Settings in the runner's environment for the nccl engine. It holds what the user set, and on a
+	// worker also the node's defaults. An empty value stands for an unset variable.
 	NCCL  map[string]string `json:"nccl,omitzero"` // empty but not nil if the user set nothing
 	Iface Iface             `json:"iface,omitzero"`
 	// Tuner holds the rules of a tuner file. The runner applies them with the plugin that was installed with it.

@@ -31,8 +31,8 @@ func TestApplyConfFiles(t *testing.T) {
 		named string
 		want  string
 	}{
-		{nil, "", "[NCCL_IB_TC=106 by " + own + " NCCL_IB_TIMEOUT=22 by " + own + " NCCL_NET_GDR_LEVEL=SYS by " + own + "]"},
-		{[]string{"NCCL_IB_TIMEOUT", "NCCL_NET_GDR_LEVEL"}, "", "[NCCL_IB_TC=106 by " + own + "]"},
+		{nil, "", "[NCCL_IB_TC=106 by " + own + " NCCL_ALGO=Ring by " + own + " NCCL_IB_TIMEOUT=22 by " + own + " NCCL_IB_GDR_LEVEL=SYS by " + own + "]"},
+		{[]string{"NCCL_ALGO", "NCCL_IB_TIMEOUT", "NCCL_NET_GDR_LEVEL"}, "", "[NCCL_IB_TC=106 by " + own + "]"},
 		{nil, other, "[NCCL_IB_HCA==mlx5_1 by " + other + "]"},
 	} {
 		values, _, err := settings.Parse([]string{"NCCL_CONF_FILE=" + tc.named})
@@ -44,7 +44,7 @@ func TestApplyConfFiles(t *testing.T) {
 			t.Errorf("given %v, file %q: %v, %v; want %s", tc.given, tc.named, p.Files, err, tc.want)
 		}
 		for _, f := range p.Files {
-			if p.Settings[f.Name] != f.Value {
+			if isApplied := p.Settings[settings.CurrentName(f.Name)] == f.Value; isApplied == f.Unused || f.Unused != settings.IsRunWide(f.Name) {
 				t.Errorf("%s is %q in the plan", f, p.Settings[f.Name])
 			}
 		}
@@ -53,7 +53,7 @@ func TestApplyConfFiles(t *testing.T) {
 	if err := bad.ApplyDefaults(nil, home); err == nil || !strings.Contains(err.Error(), "bad.conf: NCCL_P2P_LEVEL") {
 		t.Errorf("a value that cannot be: %v", err)
 	}
-	// Run-wide variables come from the coordinator's files.
+	// Pair tests take the run-wide variables from the coordinator's files.
 	t.Setenv("HOME", home)
 	t.Setenv("NCCL_IB_SL", "1")
 	if values, notes, err := settings.Environ(); err != nil || values["NCCL_ALGO"] != "Ring" ||

@@ -50,12 +50,15 @@ func (l *launcher) sharedDefaults(ctx context.Context, first launch.NodeInfo) ma
 	return shared
 }
 
+// runWideDefaults returns the run-wide variables that a node's worker or files set. Within one of these sources, the
+// current name of a variable goes before its old one.
 func runWideDefaults(info launch.NodeInfo) map[string]string {
-	values := map[string]string{}
+	values, sources := map[string]string{}, map[string]string{}
 	for _, d := range info.Defaults {
 		name := settings.CurrentName(d.Name)
-		if d.File == record.WorkerEnvironment && settings.IsRunWide(name) && (name == d.Name || values[name] == "") {
-			values[name] = strings.TrimSpace(d.Value)
+		source, isSet := sources[name]
+		if settings.IsRunWide(name) && (!isSet || source == d.File && name == d.Name) {
+			values[name], sources[name] = strings.TrimSpace(d.Value), d.File
 		}
 	}
 	return values

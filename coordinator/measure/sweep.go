@@ -124,19 +124,19 @@ func (s *sweep) noteNativeOnGPUs() {
 	}
 }
 
-// adaptToNodes takes the workers' own variables into account, and prints the notes that precede the sweep.
+// adaptToNodes takes the variables of the workers and their files into account, and prints the notes that precede the sweep.
 func (s *sweep) adaptToNodes(ctx context.Context) (err error) {
 	first := s.describe(ctx, s.members[0])
 	if first.GPUs > 0 {
 		s.noteNativeOnGPUs()
 	}
-	var names []string
-	for _, d := range first.Defaults {
-		if d.File == record.WorkerEnvironment || s.Manifest.Engine != record.NCCLEngine { // a job cannot unset what NCCL's files set
-			names = append(names, d.Name)
+	if s.opts.Replan != nil {
+		var names []string
+		for _, info := range append(s.describeAll(ctx, s.members[1:]), first) {
+			for _, d := range info.Defaults {
+				names = textfmt.AppendUnique(names, d.Name)
+			}
 		}
-	}
-	if s.opts.Replan != nil && names != nil {
 		if s.opts, err = s.opts.Replan(names); err != nil {
 			return UsageError{err}
 		}

@@ -76,7 +76,7 @@ func anyAlgorithm(op string) string {
 	return "^Tree"
 }
 
-// valueIn returns the value that a variable had in some results. Only NCCL's log shows one from /etc/nccl.conf.
+// valueIn returns the value that a variable had in some results. Only NCCL's log shows one from an nccl.conf file.
 func valueIn(results []record.Result, name string) (value string) {
 	for i := range results {
 		value = cmp.Or(value, results[i].Config[name], results[i].Effective[name])

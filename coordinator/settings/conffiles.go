@@ -20,8 +20,11 @@ type FileSetting struct {
 
 func (f FileSetting) String() string { return f.Name + "=" + f.Value + " by " + f.File }
 
-// ConfFilePaths returns the files that NCCL reads: $NCCL_CONF_FILE or else ~/.nccl.conf, then /etc/nccl.conf. The
-// first value of a variable wins (NCCL 2.30, src/misc/param.cc).
+// SystemConfFile is the file that every version of NCCL reads, whatever its environment says.
+const SystemConfFile = "/etc/nccl.conf"
+
+// ConfFilePaths returns a job's files: $NCCL_CONF_FILE or else ~/.nccl.conf, then SystemConfFile. The first value of a
+// variable wins (NCCL 2.30, src/misc/param.cc).
 func ConfFilePaths(named, home string) (files []string) {
 	switch {
 	case named != "":
@@ -29,42 +32,29 @@ func ConfFilePaths(named, home string) (files []string) {
 	case home != "":
 		files = append(files, filepath.Join(home, ".nccl.conf"))
 	}
-	return append(files, "/etc/nccl.conf")
+	return append(files, SystemConfFile)
 }
 
-// Limits on the size of one file, and on the settings taken from all files.
-const (
-	maxConfBytes    = 1 << 20
-	maxFileSettings = 64
-)
+// maxConfBytes limits how much of one file is read.
+const maxConfBytes = 1 << 20
 
-// MaxNodeSettings limits the FileSettings of one node.
-const MaxNodeSettings = maxVariables + maxFileSettings
+// MaxNodeSettings limits the FileSettings of one node: those of its worker, and those of its files.
+const MaxNodeSettings = 2 * maxVariables
 
-// ReadConfFiles returns the first value of each supported variable in the files. Everything else is skipped,
-// because it may be a secret.
+// ReadConfFiles returns the first value that the files give to each variable of NCCL and its plugins.
 func ReadConfFiles(files []string) (out []FileSetting) {
-	for _, s := range confLines(files) {
-		isRepeated := slices.ContainsFunc(out, func(first FileSetting) bool { return first.Name == s.Name })
-		if s.Name != ncclenv.ConfFileName && IsSupported(s.Name) && !isRepeated && len(out) < maxFileSettings {
+	for _, s := range ConfAssignments(files) {
+		if s.Name != ncclenv.ConfFileName && IsVariable(s.Name) && len(s.Value) < maxNCCLValue && len(out) < maxVariables {
 			out = append(out, s)
 		}
 	}
 	return out
 }
 
-// ConfValue returns the value that the files give to any variable of NCCL, or "".
-func ConfValue(files []string, name string) string {
-	for _, s := range confLines(files) {
-		if s.Name == name {
-			return s.Value
-		}
-	}
-	return ""
-}
-
-// confLines returns all assignments in the files, in their order.
-func confLines(files []string) (all []FileSetting) {
+// ConfAssignments returns the first assignment to each name in the files. NCCL puts them all into its environment,
+// whatever they are for, so a value may be a secret.
+func ConfAssignments(files []string) (all []FileSetting) {
+	seen := map[string]bool{}
 	for _, file := range files {
 		f, err := os.Open(file)
 		if err != nil {
@@ -73,8 +63,9 @@ func confLines(files []string) (all []FileSetting) {
 		b, _ := io.ReadAll(io.LimitReader(f, maxConfBytes))
 		f.Close()
 		for line := range strings.Lines(string(b)) {
-			if name, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") {
-				all = append(all, FileSetting{Name: CurrentName(name), Value: strings.TrimSpace(value), File: file})
+			if name, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") && !seen[name] {
+				seen[name] = true
+				all = append(all, FileSetting{Name: name, Value: strings.TrimSpace(value), File: file})
 			}
 		}
 	}
@@ -105,7 +96,8 @@ func addConfFiles(env []string) (all, notes []string) {
 	have := NamesSetIn(env)
 	all = slices.Clone(env)
 	for _, s := range ReadConfFiles(ConfFilePaths(named, home)) {
-		if !IsPerNode(s.Name) && !slices.Contains(have, s.Name) {
+		if name := CurrentName(s.Name); IsRunWide(name) && !slices.Contains(have, name) {
+			have = append(have, name)
 			all, notes = append(all, s.Name+"="+s.Value), append(notes, "set "+s.String())
 		}
 	}

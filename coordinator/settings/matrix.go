@@ -147,7 +147,7 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 	}
 	base := map[string]string{}
 	for _, kv := range env {
-		if k, v, _ := strings.Cut(kv, "="); IsVariable(k) && (m.checkName(k) == nil || isSplitVariable(k) && m.Engine == record.NCCLEngine) {
+		if k, v, _ := strings.Cut(kv, "="); IsVariable(k) && (m.checkName(k) == nil || isSameInAllVariants(k) && m.Engine == record.NCCLEngine) {
 			base[m.variableName(k)] = v
 		}
 	}
@@ -166,7 +166,7 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 			return nil, nil, fmt.Errorf("%s: %w", v.Name, err)
 		}
 		maps.DeleteFunc(v.Settings, func(name, value string) bool {
-			return IsOption(name) && value == m.Options[name] || m.Engine == record.NCCLEngine && value == "" && !slices.Contains(m.NodesSet, name)
+			return IsOption(name) && value == m.Options[name] || m.Engine == record.NCCLEngine && value == "" && !m.mayBeSetOnNodes(name, with)
 		})
 		if m.Engine != record.NCCLEngine {
 			v.Given = slices.DeleteFunc(slices.Sorted(maps.Keys(with)), IsOption)
@@ -197,6 +197,28 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 		return nil, nil, fmt.Errorf("nothing to compare: give settings with --env NAME=VALUE,VALUE or --matrix FILE%s", parenthesize(notes))
 	}
 	return all, notes, nil
+}
+
+// isSameInAllVariants reports whether a sweep on NCCL takes a variable from its environment, although it cannot vary it.
+func isSameInAllVariants(name string) bool {
+	return isSplitVariable(name) || name == ncclenv.ConfFileName
+}
+
+// mayBeSetOnNodes reports whether an empty value in a variant's env may unset something. NodesSet does not cover a file
+// that the job names.
+func (m *Matrix) mayBeSetOnNodes(name string, env map[string]string) bool {
+	return slices.Contains(m.NodesSet, name) || env[ncclenv.ConfFileName] != ""
+}
+
+// Names returns the names of the settings that the matrix varies.
+func (m *Matrix) Names() (names []string) {
+	for _, a := range m.Axes {
+		names = append(names, a.Name)
+	}
+	for _, v := range m.Named {
+		names = slices.AppendSeq(names, maps.Keys(v.Env))
+	}
+	return names
 }
 
 // equal reports whether two variants run with the same settings.
@@ -402,7 +424,7 @@ func (m *Matrix) effective(env map[string]string) (values map[string]string, err
 func Effective(engine string, settings map[string]string) (map[string]string, error) {
 	m := &Matrix{Engine: engine}
 	for k := range settings {
-		if err := m.checkName(k); err != nil && engine == record.NCCLEngine && !isSplitVariable(k) {
+		if err := m.checkName(k); err != nil && engine == record.NCCLEngine && !isSameInAllVariants(k) {
 			return nil, fmt.Errorf("%s: %w", textfmt.Clean(k, 64), err)
 		}
 	}
@@ -435,5 +457,11 @@ func (v Variant) Exports(engine string) []string {
 		values = maps.Clone(values)
 		delete(values, ncclenv.BuffSizeName)
 	}
-	return exportLines(engine, values)
+	lines := exportLines(engine, values)
+	for _, name := range slices.Sorted(maps.Keys(v.Env)) {
+		if value, isKept := values[name]; engine == record.NCCLEngine && isKept && value == "" && v.Env[name] == "" {
+			lines = append(lines, "# remove "+name+" from the nodes' nccl.conf files, if they set it")
+		}
+	}
+	return lines
 }

@@ -68,7 +68,8 @@ func TestWhatASweepVaries(t *testing.T) {
 // A variant that restores a default is not the baseline if the nodes set that variable.
 func TestVariantsBeneathNodeDefaults(t *testing.T) {
 	got := exportsOf("matrix: {NCCL_ALGO: ['', Ring]}", "NCCL_ALGO")
-	if !slices.Equal(got, []string{"", "unset NCCL_ALGO", "export NCCL_ALGO=Ring"}) {
+	const unset = "unset NCCL_ALGO; # remove NCCL_ALGO from the nodes' nccl.conf files, if they set it"
+	if !slices.Equal(got, []string{"", unset, "export NCCL_ALGO=Ring"}) {
 		t.Errorf("on NCCL: %q", got)
 	}
 	const native = "{engine: native, matrix: {NCCL_IB_QPS_PER_CONNECTION: [1, 2]}}"

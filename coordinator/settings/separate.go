@@ -15,7 +15,7 @@ import (
 func Separate(engine string, all []Variant, winners []int) (matrix string, split bool) {
 	base := maps.Clone(all[0].Settings)
 	maps.DeleteFunc(base, func(name, value string) bool {
-		staysInEnvironment := isSplitVariable(name) || record.HoldsSecret(name, value)
+		staysInEnvironment := isSameInAllVariants(name) && engine == record.NCCLEngine || record.HoldsSecret(name, value)
 		return staysInEnvironment || engine != record.NCCLEngine && !slices.Contains(all[0].Given, name)
 	})
 	matrix = fmt.Sprintf("engine: %s\nbase: %s\nvariants:\n", engine, flowMapping(base))

@@ -38,7 +38,8 @@ func Help(width int) string {
 	return b.String()
 }
 
-// Environ is Parse for this process's environment, extended by the files that NCCL reads.
+// Environ is Parse for this process's environment, extended by this machine's nccl.conf files. It is for commands that do
+// not take the run-wide variables from their nodes.
 func Environ() (map[string]string, []string, error) {
 	env, from := addConfFiles(os.Environ())
 	values, notes, err := Parse(env)

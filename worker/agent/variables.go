@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"maps"
 	"os"
 	"slices"
@@ -66,6 +67,8 @@ func Settings() map[string]string {
 	values := map[string]string{}
 	for _, s := range defaults() {
 		values[s.Name] = s.Value
+		current := settings.CurrentName(s.Name)
+		values[current] = cmp.Or(values[current], s.Value)
 	}
 	return values
 }

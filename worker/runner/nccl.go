@@ -12,6 +12,7 @@ import (
 	"unsafe"
 
 	"busbw/collectives"
+	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -26,6 +27,7 @@ type ncclEngine struct {
 	log     ncclLog
 	tuner   *os.File // Spec.Tuner; it stays open, because the plugin reads it for each communicator
 	key     string   // identifies the current communicators
+	notes   []string // of takeOverConfFiles
 
 	trial      net.Listener // see listenLikeNCCL; may be nil
 	trialIface string
@@ -45,8 +47,7 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 		}
 		return nil, fmt.Errorf("engine nccl: %w", err)
 	}
-	reply := launch.NCCLReply{Version: r.nccl.library.String(), IDs: make([][]byte, len(b.Groups)),
-		Notes: confFileNotes(r.root, homeDir(), r.nccl.library.Version)}
+	reply := launch.NCCLReply{Version: r.nccl.library.String(), IDs: make([][]byte, len(b.Groups)), Notes: r.nccl.notes}
 	if err := nccl.Offers(r.nccl.library.Version, r.minCompute(), 1, collectives.AllReduce, reduce.F8E4M3, reduce.Sum); err != nil {
 		reply.NoFP8 = err.Error()
 	}
@@ -87,8 +88,12 @@ func (r *runner) loadNCCL() (err error) {
 			return err
 		}
 	}
-	r.nccl.library, err = nccl.Open(settings.LibraryFile(r.spec.NCCL[settings.LibraryName]))
-	return err
+	if r.nccl.library, err = nccl.Open(settings.LibraryFile(r.spec.NCCL[settings.LibraryName])); err != nil {
+		return err
+	}
+	jobFiles := settings.ConfFilePaths(r.spec.NCCL[ncclenv.ConfFileName], os.Getenv("HOME"))
+	r.nccl.notes = takeOverConfFiles(r.spec.NCCL, jobFiles, unavoidableConfFiles(r.nccl.library.Version))
+	return nil
 }
 
 // joinNCCL makes every active rank join its group's communicator. It has no timeout, because only the coordinator

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -14,7 +13,6 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/coordinator/settings"
 	"busbw/reports/nccllog"
 	"busbw/reports/record/ncclpath"
 )
@@ -24,8 +22,7 @@ func (r *runner) describeBootstrap(addr netip.Addr, hasPorts bool) launch.Bootst
 	if r.spec.NCCL == nil || len(r.spec.Nodes) < 2 {
 		return launch.Bootstrap{}
 	}
-	files := settings.ConfFilePaths(r.spec.NCCL[ncclenv.ConfFileName], "") // ncclLog.open disables ~/.nccl.conf
-	value := func(name string) string { return cmp.Or(r.spec.NCCL[name], settings.ConfValue(files, name)) }
+	value := func(name string) string { return r.spec.NCCL[name] }
 	ifs, _ := cluster.Interfaces() // without them, NCCL keeps its choice
 	return bootstrapOf(ifs, cluster.DataAddr{Iface: ifaceOf(addr), Addr: addr}, hasPorts, value)
 }

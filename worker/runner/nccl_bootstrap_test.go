@@ -2,15 +2,12 @@ package runner
 
 import (
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/coordinator/settings"
 	"busbw/reports/sliceutil"
 )
 
@@ -28,18 +25,19 @@ func TestBootstrapOf(t *testing.T) {
 		more                   []cluster.Interface
 		isSet, noRDMA, noOffer bool
 	}{
-		{conf: "NCCL_IB_DISABLE=0\n#NCCL_NET=Socket", chosen: "usb0 bond0 eno1"},
+		{conf: "NCCL_IB_DISABLE=0", chosen: "usb0 bond0 eno1"},
 		{more: []cluster.Interface{running("ib1", "fe80::3/64")}, chosen: "ib1"},
 		{conf: "NCCL_SOCKET_IFNAME=bond", chosen: "bond0", isSet: true},
 		{conf: "NCCL_SOCKET_FAMILY=AF_INET6", chosen: "eno1 bond0", noOffer: true},
 		{conf: "NCCL_SOCKET_FAMILY=AF_INET\nNCCL_IB_DISABLE=1", chosen: "usb0 bond0", noRDMA: true},
 		{conf: "NCCL_NET=socket", chosen: "usb0 bond0 eno1", noRDMA: true},
 	} {
-		file := filepath.Join(t.TempDir(), "nccl.conf")
-		if err := os.WriteFile(file, []byte(c.conf), 0o600); err != nil {
-			t.Fatal(err)
+		variables := map[string]string{}
+		for _, setting := range strings.Fields(c.conf) {
+			name, value, _ := strings.Cut(setting, "=")
+			variables[name] = value
 		}
-		b := bootstrapOf(slices.Concat(usual, c.more), worker, true, func(name string) string { return settings.ConfValue([]string{file}, name) })
+		b := bootstrapOf(slices.Concat(usual, c.more), worker, true, func(name string) string { return variables[name] })
 		chosen := strings.Join(sliceutil.Map(b.Chosen, func(d cluster.DataAddr) string { return d.Iface }), " ")
 		if chosen != c.chosen || b.IsSet != c.isSet || b.OnRDMA == c.noRDMA || (b.Worker == worker) == c.noOffer {
 			t.Errorf("%q: chosen %q, set %t, on RDMA %t, worker's %v", c.conf, chosen, b.IsSet, b.OnRDMA, b.Worker)

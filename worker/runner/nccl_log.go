@@ -1,16 +1,13 @@
 package runner
 
 import (
-	"bufio"
 	"io"
 	"io/fs"
 	"maps"
 	"os"
-	"os/user"
 	"slices"
 	"strings"
 
-	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/nccllog"
@@ -40,12 +37,8 @@ const maxLogBytes = 4 << 20
 
 const partlyRead = "only 4 MiB were read, so transports, variables and choices may be missing; name fewer subsystems in NCCL_DEBUG_SUBSYS"
 
-// open sets the variables that NCCL must see at startup. It disables nccl.conf files where possible; confFileNotes
-// reports those that still apply.
+// open sets the variables that NCCL must see at startup. No nccl.conf file can replace them.
 func (l *ncclLog) open() error {
-	if _, set := os.LookupEnv(ncclenv.ConfFileName); !set {
-		os.Setenv(ncclenv.ConfFileName, os.DevNull)
-	}
 	if l.file != nil {
 		return nil
 	}
@@ -185,39 +178,4 @@ func (r *runner) ncclEffective() map[string]string {
 		effective[record.NCCLLibrary] = path
 	}
 	return effective
-}
-
-// confFileVersion is the first NCCL version in which NCCL_CONF_FILE replaces ~/.nccl.conf.
-const confFileVersion = 22300
-
-// confFileNotes describes the settings that files apply to every process on the node: /etc/nccl.conf and, before
-// confFileVersion, ~/.nccl.conf (NCCL user guide, configuration files).
-func confFileNotes(root fs.FS, home string, version int) (notes []string) {
-	files := []string{"etc/nccl.conf"}
-	home = strings.Trim(home, "/")
-	if version < confFileVersion && home != "" {
-		files = append(files, home+"/.nccl.conf")
-	}
-	for _, name := range files {
-		f, err := root.Open(name)
-		if err != nil {
-			continue
-		}
-		for lines := bufio.NewScanner(f); lines.Scan() && len(notes) < 16; {
-			if text := strings.TrimSpace(lines.Text()); text != "" && text[0] != '#' && len(text) < 200 {
-				notes = append(notes, "/"+name+" sets "+record.RedactSetting(text))
-			}
-		}
-		f.Close()
-	}
-	return notes
-}
-
-// homeDir returns the home directory from the user database, as NCCL does.
-func homeDir() string {
-	u, err := user.Current()
-	if err != nil {
-		return ""
-	}
-	return u.HomeDir
 }

@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -24,7 +23,6 @@ func setNCCLLogEnv(t *testing.T, level, subsystems, file string) {
 	t.Setenv("NCCL_DEBUG", level)
 	t.Setenv("NCCL_DEBUG_SUBSYS", subsystems)
 	t.Setenv("NCCL_DEBUG_FILE", file)
-	t.Setenv("NCCL_CONF_FILE", "own.conf")
 }
 
 // memoryNCCLLog gives l a file. write appends to it through another descriptor, as the library does.
@@ -51,10 +49,10 @@ func TestVariablesForTheLogOfNCCL(t *testing.T) {
 		setNCCLLogEnv(t, c.level, "COLL", c.file)
 		var l ncclLog
 		must(t, l.open())
-		expectPrinted(t, c.rule, c.want+" own.conf", os.Getenv("NCCL_DEBUG"), os.Getenv("NCCL_DEBUG_SUBSYS"), os.Getenv("NCCL_CONF_FILE"))
+		expectPrinted(t, c.rule, c.want, os.Getenv("NCCL_DEBUG"), os.Getenv("NCCL_DEBUG_SUBSYS"))
 		path, stopped := l.path, false
-		must(t, errors.Join(os.Unsetenv("NCCL_CONF_FILE"), l.open()))
-		expectPrinted(t, "one log, and no nccl.conf", path+" /dev/null", os.Getenv("NCCL_DEBUG_FILE"), os.Getenv("NCCL_CONF_FILE"))
+		must(t, l.open())
+		expectPrinted(t, "one log", path, os.Getenv("NCCL_DEBUG_FILE"))
 		l.stopCopying = func() { stopped = true }
 		must(t, l.file.Truncate(5))
 		l.close()
@@ -126,21 +124,6 @@ func TestLibraryIsNamedIfTheUserChoseIt(t *testing.T) {
 		r.nccl.library = nccl.Library{Name: "/opt/libnccl.so.2", Version: 22703}
 		e := r.ncclEffective()
 		expectPrinted(t, "library "+chosen, want, e["nccl version"][:6], e["nccl library"])
-	}
-}
-
-func TestLimitsOfConfFileNotes(t *testing.T) {
-	for _, c := range []struct {
-		rule, file, home, text string
-		version, want          int
-	}{
-		{"the user's file before 2.23", "u/.nccl.conf", "/u/", "A=1", 22299, 1},
-		{"not from 2.23 on", "u/.nccl.conf", "/u/", "A=1", 22300, 0},
-		{"at most 16 lines", "etc/nccl.conf", "", strings.Repeat("A=1\n", 17), 22300, 16},
-		{"199 bytes", "etc/nccl.conf", "", strings.Repeat("A", 199), 22300, 1},
-		{"200 bytes", "etc/nccl.conf", "", strings.Repeat("A", 200), 22300, 0},
-	} {
-		expectWhole(t, c.rule, len(confFileNotes(fstest.MapFS{c.file: {Data: []byte(c.text)}}, c.home, c.version)), c.want)
 	}
 }
 

@@ -257,13 +257,7 @@ func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []s
 
 // portsOfNCCL returns the active ports that NCCL's environment lets it use, and a warning if it may prefer others to the data ports.
 func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail, warning string) {
-	list, set := r.spec.NCCL[ncclenv.HCAName]
-	for _, f := range r.spec.Files {
-		if f.Name == ncclenv.HCAName && !set {
-			list = f.Value
-		}
-	}
-	s, _, err := rdma.ParseSettings(map[string]string{ncclenv.HCAName: list})
+	s, _, err := rdma.ParseSettings(map[string]string{ncclenv.HCAName: r.spec.NCCL[ncclenv.HCAName]})
 	if r.spec.NCCL == nil || err != nil {
 		return nil, "" // NCCL is not used, or will report the invalid value itself
 	}
@@ -338,7 +332,7 @@ func (r *runner) describePort(d *rdma.Device) launch.Rail {
 func withConfFile(err error, files []settings.FileSetting) error {
 	invalid, ok := errors.AsType[*ncclenv.ValueError](err)
 	for _, f := range files {
-		if ok && f.Name == invalid.Name {
+		if ok && settings.CurrentName(f.Name) == invalid.Name {
 			return fmt.Errorf("%s: %w", f.File, err)
 		}
 	}

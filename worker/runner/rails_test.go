@@ -277,10 +277,10 @@ func TestSelectedPortOfEachRank(t *testing.T) {
 	}
 }
 
-func TestConfFileSelectsThePortsOfNCCL(t *testing.T) {
+func TestVariableSelectsThePortsOfNCCL(t *testing.T) {
 	hcas := []rdma.HCA{{Name: "a", Ports: []rdma.Port{{Num: 1, State: 4, LinkLayer: "Ethernet", Gbps: 2.5}}},
 		{Name: "b", Ports: []rdma.Port{{Num: 1, State: 4, LinkLayer: "InfiniBand"}}}}
-	r := &runner{root: fstest.MapFS{}, spec: launch.Spec{NCCL: map[string]string{},
+	r := &runner{root: fstest.MapFS{}, spec: launch.Spec{NCCL: map[string]string{"NCCL_IB_HCA": "b"},
 		Files: []settings.FileSetting{{Name: "NCCL_IB_HCA", Value: "b"}, {Name: "NCCL_IB_TC", Value: "106"}}}}
 	ports, _ := r.portsOfNCCL(hcas)
 	expectWhole(t, "the file's, of unknown rate", ports, []launch.Rail{{Name: "b:1", Layer: "InfiniBand"}})

@@ -77,3 +77,13 @@ func TestSweepOfTwoReleases(t *testing.T) {
 		t.Errorf("versions %q", versions)
 	}
 }
+
+// NCCL would read the file itself, and so undo the empty value.
+func TestUsersConfFile(t *testing.T) {
+	m := newMachine(t, newest)
+	clitest.WriteFile(t, m.path("home/.nccl.conf"), "NCCL_ALGO=Tree\nNCCL_PROTO=LL\nNCCL_MAX_CTAS=2\nNCCL_DEBUG=WARN\n")
+	r := m.measure(1, "HOME="+m.path("home")+" NCCL_PROTO=LL128 NCCL_ALGO= run --local 1x2 --scope global --op all_reduce --sizes 1M")[0]
+	if want := (choice{"Ring", "LL128", "2"}); choiceOf(r) != want || len(r.Defaults) != 1 {
+		t.Errorf("NCCL chose %v, expected %v; defaults %+v", choiceOf(r), want, r.Defaults)
+	}
+}

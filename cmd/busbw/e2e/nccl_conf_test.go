@@ -1,0 +1,81 @@
+//go:build linux && cgo
+
+package e2e
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/measure"
+	"busbw/reports/record"
+)
+
+// withConfFile runs a command on one small size, for a user who has these lines in ~/.nccl.conf. It returns the
+// command's directory and output.
+func withConfFile(t *testing.T, conf, line string, env ...string) (dir, output string) {
+	t.Helper()
+	home := t.TempDir()
+	clitest.WriteFile(t, filepath.Join(home, ".nccl.conf"), conf)
+	cmd, out, errs := clitest.Command(t, strings.Fields(line+" --local 1x2 --op all_reduce --scope global --sizes 32K -n 2 -w 1")...)
+	cmd.Env = slices.Concat(cmd.Env, []string{"HOME=" + home}, env)
+	if err := cmd.Run(); err != nil {
+		t.Fatalf("%v\n%s%s", err, out, errs)
+	}
+	return cmd.Dir, out.String() + errs.String()
+}
+
+// Both engines apply the user's file, the command's environment goes first, and the file cannot take NCCL's log away.
+func TestConfFileAppliesToBothEngines(t *testing.T) {
+	t.Parallel()
+	if !onNCCL(t, "FAKENCCL_VERSION=23004") {
+		return
+	}
+	dir, output := withConfFile(t, "NCCL_ALGO=Tree\nNCCL_PROTO=LL\nNCCL_DEBUG=WARN\n", "run --engine native,nccl", "NCCL_PROTO=LL128")
+	results := clitest.Results(t, dir)
+	if len(results) != 2 {
+		t.Fatalf("%d results:\n%s", len(results), output)
+	}
+	native, nccl := results[0], results[1]
+	if native.Algorithm != "tree" || nccl.Effective[record.NCCLAlgorithm] != "Tree" || nccl.Effective[record.NCCLProtocol] != "LL128" {
+		t.Errorf("the native engine ran %s, and NCCL %v", native.Algorithm, nccl.Effective)
+	}
+	for _, r := range results {
+		if len(r.Defaults) != 1 || r.Defaults[0].Name != "NCCL_ALGO" || r.Defaults[0].Unused {
+			t.Errorf("%s lists %+v", r.Engine, r.Defaults)
+		}
+	}
+}
+
+func TestSweepUnsetsAVariableOfAFile(t *testing.T) {
+	if testing.Short() {
+		t.Skip("twelve launches")
+	}
+	t.Parallel()
+	if !onNCCL(t, "FAKENCCL_VERSION=23004") {
+		return
+	}
+	named := filepath.Join(t.TempDir(), "job.conf")
+	clitest.WriteFile(t, named, "NCCL_ALGO=Tree\n")
+	for _, c := range []struct{ engine, home, named string }{
+		{engine: "nccl", home: "NCCL_ALGO=Tree\n"},
+		{engine: "nccl", home: "NCCL_ALGO=Ring\n", named: named},
+		{engine: "native", home: "NCCL_ALGO=Tree\n"},
+	} {
+		dir, output := withConfFile(t, c.home, "sweep --aa 0 --launches 2 --output s --env NCCL_ALGO= --engine "+c.engine, "NCCL_CONF_FILE="+c.named)
+		s, err := measure.ReadSweep(filepath.Join(dir, "s"))
+		if err != nil || len(s.Trials()) != 2 {
+			t.Fatalf("%+v: %v\n%s", c, err, output)
+		}
+		for i, trial := range s.Trials() {
+			r, isBaseline := trial.Results[0], i == 0
+			ranTree := r.Algorithm == "tree" || r.Effective[record.NCCLAlgorithm] == "Tree"
+			isListed := slices.ContainsFunc(r.Defaults, func(d record.NodeSetting) bool { return d.Name == "NCCL_ALGO" })
+			if ranTree != isBaseline || isListed != isBaseline {
+				t.Errorf("%+v: %s ran %s, %v, and lists %+v", c, trial.Name, r.Algorithm, r.Effective, r.Defaults)
+			}
+		}
+	}
+}
