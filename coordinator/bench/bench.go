@@ -27,7 +27,7 @@ type commander interface {
 //   - Open sets session, req and what describes the nodes: their addresses, machines, limits, transport and memory, and
 //     bootstrap, ncclWire, ncclHow, ncclLine and ncclPorts. Survey sets only session, and nothing can be measured after it.
 //   - each case sets turnOf, byNode and ncclSockets, and adds to proved and connected. The first also sets addrsSent and inventoried.
-//   - a case on NCCL sets ncclKey, ncclIDs and ncclNotes. Its IDs hold until the groups change.
+//   - a case on NCCL sets ncclKey, ncclIDs and ncclNotes. Its IDs hold until the groups change, or a node asks for new ones.
 //
 // Of what Open has set, SetRequest replaces req, selectPort changes bundles, and measuring the limits again changes
 // machine and fabric. verbs becomes nil if the barriers of the NCCL engine fall back to TCP.

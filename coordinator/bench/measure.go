@@ -81,19 +81,17 @@ func (b *Bench) setUp(ctx context.Context, c Case, res *record.Result) (err erro
 		}
 	}
 	body := b.caseBody(c)
+	timeout, _ := b.timeouts(c)
+	var replies []launch.CaseReply
 	if c.nccl {
 		if res.Error = b.sharedGPUReason(c); res.Error != "" {
 			res.ErrorKind = record.ErrorRefused
 			return nil
 		}
-		if body.NCCL, err = b.ncclUniqueIDs(ctx, c); err != nil {
-			return err
-		}
-	}
-	timeout, _ := b.timeouts(c)
-	replies, err := b.prepare(ctx, c, body, timeout)
-	if c.nccl {
+		replies, err = b.prepareOnNCCL(ctx, c, body, timeout)
 		res.Notes = append(res.Notes, b.ncclNotes...)
+	} else {
+		replies, err = b.prepare(ctx, c, body, timeout)
 	}
 	if err != nil {
 		return err
@@ -168,6 +166,9 @@ func (b *Bench) caseBody(c Case) launch.CaseBody {
 		Root: c.params.Root, Count: c.count, InPlace: c.inPlace, Pieces: c.pieces, Channels: c.params.Channels, Rails: c.params.Rails,
 		Rotate: b.req.Rotate, HugePages: b.req.Huge, Verbs: b.verbs != nil, Islands: b.islands, Graph: !b.req.NoGraph && b.gpu,
 		Captured: b.req.capturedIterations(), Unalign: b.req.Unalign, NullStream: b.req.NullStream,
+	}
+	if body.Captured > 0 && len(b.req.Sizes) > 0 {
+		body.Largest = slices.Max(b.req.Sizes)
 	}
 	if c.register != launch.RegisterNone {
 		body.Register = c.register

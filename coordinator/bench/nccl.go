@@ -32,6 +32,22 @@ func (c Case) engine() string {
 // minute. --timeout overrides it.
 const ncclInitTimeout = 2 * time.Minute
 
+// prepareOnNCCL is prepare for a case on NCCL. If a node cannot use its communicators for the case, all get new ones.
+func (b *Bench) prepareOnNCCL(ctx context.Context, c Case, body launch.CaseBody, timeout time.Duration) ([]launch.CaseReply, error) {
+	try := func() (_ []launch.CaseReply, err error) {
+		if body.NCCL, err = b.ncclUniqueIDs(ctx, c); err != nil {
+			return nil, err
+		}
+		return b.prepare(ctx, c, body, timeout)
+	}
+	replies, err := try()
+	if err != nil || !slices.ContainsFunc(replies, func(r launch.CaseReply) bool { return r.NeedsCommunicators }) {
+		return replies, err
+	}
+	b.ncclKey = ""
+	return try()
+}
+
 // ncclUniqueIDs returns an ncclUniqueId for each group of a case, created by the node of the group's first rank.
 // The IDs are reused until the groups change. sendrecv has communicators of its own (nccl.Use).
 func (b *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {

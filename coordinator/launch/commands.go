@@ -127,6 +127,8 @@ type CaseBody struct {
 	Captured   int  `json:"captured,omitempty"`
 	Unalign    int  `json:"unalign,omitempty"`     // offset of the input and output, in elements
 	NullStream bool `json:"null_stream,omitempty"` // queue on CUDA's default stream
+	// Largest is the size in bytes of the launch's largest case, if Captured is set. Buffers are allocated for it.
+	Largest int64 `json:"largest,omitempty"`
 	// NCCL holds a unique ID per group if the case runs on NCCL.
 	NCCL [][]byte `json:"nccl,omitempty"`
 	// Register is RegisterLocal or RegisterSymmetric to register the buffers with NCCL, or empty.
@@ -195,6 +197,8 @@ type CaseReply struct {
 	Refused string `json:"refused,omitempty"`
 	// Occupied is set if the refused size would fit, were the GPU's memory free.
 	Occupied bool `json:"occupied,omitempty"`
+	// NeedsCommunicators is set if the case is refused only until it comes with new IDs for NCCL.
+	NeedsCommunicators bool `json:"needs_communicators,omitempty"`
 }
 
 // BatchBody requests a number of timed iterations.

@@ -28,6 +28,7 @@ type slots struct {
 	inAt, outAt   int64 // offsets of input and output in their slots; in place, they share one
 	inPlace       bool
 	source        memorySource
+	reserve       int64 // bytes that in and out get at least, unless the case does not use them
 }
 
 // A memorySource says who allocates GPU memory.
@@ -87,7 +88,7 @@ func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 	if s.inPlace {
 		s.strideOut, s.strideIn = stride(max(s.inAt+s.needIn, s.outAt+s.needOut)), 0
 	}
-	s.count, s.source = 1, c.memorySource()
+	s.count, s.source, s.reserve = 1, c.memorySource(), 0
 	if s.source == fromNCCLRegister { // sizes must be equal on all ranks
 		all := stride(c.unalign + own.Count*int64(c.Dtype.Size()))
 		s.strideOut = all
@@ -214,9 +215,14 @@ func (g *region) deregister() (err error) {
 	return err
 }
 
+// suffices reports whether grow would keep the region's memory.
+func (g *region) suffices(size int64, huge bool, source memorySource, gpuCtx *gpu.RankContext) bool {
+	return size <= g.size && huge == g.huge && source == g.source && gpuCtx == g.gpuCtx
+}
+
 // grow makes the region at least size bytes large. It uses GPU memory if gpuCtx is not nil.
 func (g *region) grow(size int64, huge bool, source memorySource, gpuCtx *gpu.RankContext) (err error) {
-	if size <= g.size && huge == g.huge && source == g.source && gpuCtx == g.gpuCtx {
+	if g.suffices(size, huge, source, gpuCtx) {
 		return nil
 	}
 	if err := g.free(); err != nil {
@@ -293,10 +299,17 @@ func (r *runner) planSlots(c *activeCase, rotate bool) (need int64) {
 // heldBytes returns the current size of the regions.
 func (s *slots) heldBytes() int64 { return s.in.size + s.out.size + s.work.size }
 
+// regionBytes returns the size that a region with this stride must have.
+func (s *slots) regionBytes(stride int64) int64 {
+	if stride == 0 {
+		return 0
+	}
+	return max(int64(s.count)*stride, s.reserve)
+}
+
 func (s *slots) allocate(huge bool, gpuCtx *gpu.RankContext) error {
-	n := int64(s.count)
-	return errors.Join(s.in.grow(n*s.strideIn, huge, s.source, gpuCtx), s.out.grow(n*s.strideOut, huge, s.source, gpuCtx),
-		s.work.grow(n*s.strideWork, huge, s.source, gpuCtx))
+	return errors.Join(s.in.grow(s.regionBytes(s.strideIn), huge, s.source, gpuCtx),
+		s.out.grow(s.regionBytes(s.strideOut), huge, s.source, gpuCtx), s.work.grow(int64(s.count)*s.strideWork, huge, s.source, gpuCtx))
 }
 
 func toGiB(n int64) float64 { return float64(n) / (1 << 30) }
@@ -356,9 +369,19 @@ func (r *runner) allocateGPU(c *activeCase, b launch.CaseBody) (refused string, 
 			return fmt.Sprintf("rank %d needs %.2f GiB for %s of %d bytes and %s has %.2f GiB for it",
 				k.global, toGiB(need), c.Op, c.Count*int64(c.Dtype.Size()), k.gpuCtx.Device, toGiB(have)), nil
 		}
+		switch {
+		case k.hasCaptured && !k.slots.suffice(b.HugePages, k.gpuCtx):
+			r.active = nil
+			return c.askForCommunicators(), nil
+		case !k.hasCaptured && c.nccl && c.captured > 0:
+			k.slots.reserveFor(b.Largest+c.unalign, b.Rotate, have)
+		}
 	}
 	err = r.onActiveRanks(func(k *rank) error {
-		if k.slots.grownBytes() > k.slots.bytes() { // the buffers of an earlier case may not leave enough room
+		if k.hasCaptured {
+			return nil
+		}
+		if k.slots.grownBytes() > k.slots.bytes() || k.slots.reserve > 0 { // the buffers of an earlier case may not leave enough room
 			if err := k.slots.free(); err != nil {
 				return err
 			}

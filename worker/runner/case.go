@@ -32,6 +32,8 @@ type activeCase struct {
 	register  string
 	ctx       context.Context // the runner's context
 	graphSets int             // buffer sets with a CUDA graph; 0 if graphs are not used
+
+	needsCommunicators bool // see launch.CaseReply
 }
 
 // groupCase is the collective of one group.
@@ -110,7 +112,7 @@ func (r *runner) prepareCase(ctx context.Context, b launch.CaseBody) (any, error
 		}
 		reply.Occupied = reply.Refused != "" && r.gpus.islands != nil && fitIdleGPUs(active, c)
 	}
-	reply.Registered = b.Register
+	reply.Registered, reply.NeedsCommunicators = b.Register, c.needsCommunicators
 	if b.Register != "" && reply.Refused == "" {
 		if reply.Refused, err = r.registerNCCL(ctx, b); err != nil {
 			return nil, err

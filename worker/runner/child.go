@@ -126,6 +126,9 @@ func (r *runner) freeBuffers() error {
 	if err := r.onRanks(r.ranks, (*rank).unregister); err != nil {
 		return err
 	}
+	if err := r.leaveIfCaptured(); err != nil {
+		return err
+	}
 	return r.onRanks(r.ranks, func(k *rank) error { return k.slots.free() })
 }
 

@@ -119,7 +119,9 @@ func (r *runner) othersBurn(g gpu.Info) bool {
 func (r *runner) switchEngine(toNCCL bool) (err error) {
 	cs := r.children.Load()
 	switch {
-	case r.onNCCL.Swap(toNCCL) == toNCCL || cs == nil:
+	case r.onNCCL.Swap(toNCCL) == toNCCL:
+	case cs == nil:
+		err = r.leaveIfCaptured() // the native engine replaces the buffers
 	case toNCCL:
 		err = r.freeBuffers()
 	default:
@@ -154,6 +156,7 @@ func (r *runner) prepareInChildren(cs *children, b launch.CaseBody) (any, error)
 	for _, one := range replies {
 		all.Refused = cmp.Or(all.Refused, one.Refused)
 		all.Occupied = all.Occupied || one.Occupied
+		all.NeedsCommunicators = all.NeedsCommunicators || one.NeedsCommunicators
 	}
 	all.Digest, all.Join = digest, r.mesh != nil && r.mesh.needsJoin
 	return all, cmp.Or(r.nccl.log.markCase(), r.snapshotCounters())

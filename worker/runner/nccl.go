@@ -27,6 +27,7 @@ type ncclEngine struct {
 	log     ncclLog
 	tuner   *os.File // Spec.Tuner; it stays open, because the plugin reads it for each communicator
 	key     string   // identifies the current communicators
+	hasLeft bool     // they are destroyed; their IDs cannot be used again
 	notes   []string // of takeOverConfFiles
 
 	trial      net.Listener // see listenLikeNCCL; may be nil
@@ -112,12 +113,15 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 	}
 	key := ncclKey(b)
 	if r.nccl.key == key {
+		if r.nccl.hasLeft {
+			return c.askForCommunicators(), nil
+		}
 		return "", nil
 	}
 	if err := r.leaveNCCL(); err != nil {
 		return "", err
 	}
-	r.nccl.key = key
+	r.nccl.key, r.nccl.hasLeft = key, false
 	if err := r.nccl.log.markJoin(); err != nil {
 		return "", err
 	}
@@ -155,8 +159,9 @@ func ncclKey(b launch.CaseBody) string { return fmt.Sprint(b.NCCL) }
 
 // leaveNCCL destroys the ranks' communicators.
 func (r *runner) leaveNCCL() error {
-	r.nccl.key = ""
+	r.nccl.hasLeft = true
 	return r.onRanks(r.ranks, func(k *rank) error {
+		k.hasCaptured = false
 		if comm := k.comm.Swap(nil); comm != nil {
 			return comm.Close()
 		}
@@ -225,6 +230,7 @@ func (k *rank) captureNCCL(abort *collectives.Abort, queue func() error) (collec
 	if err := k.gpuCtx.Record(k.gpuCtx); err != nil {
 		return nil, k.ncclError(abort, fmt.Errorf("-G: %w", err))
 	}
+	k.hasCaptured = true
 	queueErr := queue()
 	graph, err := k.gpuCtx.Recording()
 	switch {

@@ -333,7 +333,7 @@ func TestLifeOfACommunicator(t *testing.T) {
 	expectPrinted(t, "a child leaves with a registered buffer", "1 false <nil>", register())
 	_, err = r.handleAsChild(t.Context(), launch.Command{Kind: kindLeave})
 	must(t, err)
-	expectPrinted(t, "left", "true", k.comm.Load() == nil, r.nccl.key)
+	expectPrinted(t, "left", "true true", k.comm.Load() == nil, r.nccl.hasLeft)
 	b.NCCL = dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: c.groups}).(launch.NCCLReply).IDs
 	_, err = r.joinNCCL(t.Context(), c, b)
 	must(t, err)

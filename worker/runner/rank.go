@@ -36,6 +36,8 @@ type rank struct {
 	gpuCtx *gpu.RankContext          // nil until a case uses GPU memory
 	comm   atomic.Pointer[nccl.Comm] // set while cases run on NCCL
 	cost   costMeter                 // of comm
+	// hasCaptured is true once comm has captured a call on the buffers. See buffers_captured.go.
+	hasCaptured bool
 	// registered holds the functions that deregister its buffers from NCCL.
 	registered []func() error
 	gpuLink    *gpu.Link // to ranks without peer access; runs over link or queue pairs

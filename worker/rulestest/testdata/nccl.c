@@ -64,6 +64,7 @@ int main(int argc, char **argv) {
   BREACH(ncclMemAlloc, "current GPU", up(), cuCtxSetCurrent(NULL), ncclMemAlloc(&handle, 8))
   BREACH(ncclMemFree, "ncclMemAlloc", up(), ncclMemFree((void *)memory[0]))
   BREACH(ncclMemFree, "registered", up(), window(), ncclMemFree(buffer))
+  BREACH(ncclMemFree, "captured", up(), capture(), all_reduce(), ncclMemFree(buffer))
   BREACH(ncclCommRegister, "ncclMemAlloc", up(), ncclCommRegister(comm, (void *)memory[0], 8, &handle))
   BREACH(ncclCommWindowRegister, "already", up(), window(), window())
   BREACH(ncclCommDeregister, "no handle", up(), window(), ncclCommDeregister(comm, handle))

@@ -198,6 +198,8 @@ static int start(const char *function, struct work w, void *stream, size_t in, s
   if (refused) return refused;
   if (error) return fake_fail(error, "%s", "the communicator is not ready");
   w.stream = stream;
+  fake_capture(w.c, stream, w.s);
+  fake_capture(w.c, stream, w.d);
   const char *broken = check_arguments(&w, in, out);
   if (broken) return fake_misuse(function, INVALID, broken);
   const char *cc = fake_knob("FAKECUDA_CC");
@@ -273,6 +275,7 @@ static int queued(const char *function, int send, void *at, size_t n, int t, int
   if (peer < 0 || peer >= c->n) return fake_misuse(function, INVALID, "no such peer");
   char *here = fake_memory(st, (u64)at, n * widths[t]);
   if (n && !here) return fake_misuse(function, INVALID, "the buffer is not in this GPU's memory");
+  fake_capture(c, st, at);
   group.what = GROUP, group.c = c, group.t = t, group.bytes = n * widths[t], group_stream = st;
   group.p[group.n++] = (struct piece){send, peer, here, n * widths[t]};
   return 0;

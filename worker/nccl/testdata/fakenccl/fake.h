@@ -80,6 +80,7 @@ static inline void fake_call_ends(ncclComm_t *c) { (*c)->calls--; }
 int fake_in_group(void);                // the calling thread is
 int fake_in_graph(ncclComm_t c);        // a graph with its collectives exists
 void fake_deregister_all(ncclComm_t c);
+void fake_capture(ncclComm_t c, void *stream, const char *buffer); // of any call; it counts if the stream is capturing
 int ncclGetVersion(int *v);
 int fake_fail(int code, const char *format, const char *what);
 int fake_refused(const char *function);        // the code that a test wants it to return, or 0

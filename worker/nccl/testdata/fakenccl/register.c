@@ -3,17 +3,36 @@
 
 enum { HANDLES = 64 };
 static struct handle { void *at; size_t n; int symmetric; ncclComm_t c; } all[HANDLES];
-static void *given[HANDLES];
+static struct allocation { char *at; size_t n; ncclComm_t captor; } given[HANDLES]; // captor has captured a call on it
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 
-static int change(void *from, void *to) { // an entry of given
+// change replaces the entry of given that begins at an address, if to is not NULL. It reports whether there is one.
+static int change(void *from, const struct allocation *to) {
   int i = 0;
   pthread_mutex_lock(&lock);
-  while (i < HANDLES && given[i] != from) i++;
-  if (i < HANDLES) given[i] = to;
+  while (i < HANDLES && given[i].at != from) i++;
+  if (i < HANDLES && to) given[i] = *to;
   pthread_mutex_unlock(&lock);
   return i < HANDLES;
 }
+
+// NCCL registers the whole allocation of a captured call's buffer by its address (src/register/coll_reg.cc). It releases
+// that some launches after the graph is destroyed (src/group.cc, reclaimSteps), and for certain only with the communicator.
+void fake_capture(ncclComm_t c, void *stream, const char *buffer) {
+  if (!fake_capturing(stream)) return;
+  pthread_mutex_lock(&lock);
+  for (struct allocation *a = given; a < given + HANDLES; a++)
+    if (buffer >= a->at && buffer < a->at + a->n) a->captor = c;
+  pthread_mutex_unlock(&lock);
+}
+static int is_captured(void *p) {
+  int found = 0;
+  pthread_mutex_lock(&lock);
+  for (struct allocation *a = given; a < given + HANDLES; a++) found |= a->at == p && a->captor && a->captor->magic == MAGIC;
+  pthread_mutex_unlock(&lock);
+  return found;
+}
+
 // Reports whether memory is registered: in any way if symmetric is negative.
 static int is_registered(void *p, int symmetric) {
   int found = 0;
@@ -30,18 +49,19 @@ int ncclMemAlloc(void **p, size_t n) {
   RULE(fake_device && fake_device() >= 0, CUDA, "the thread has no current GPU");
   if (fake_alloc(&at, n)) return fake_fail(CUDA, "%s", "no memory");
   *p = (void *)at;
-  return change(NULL, *p) ? 0 : fake_fail(INTERNAL, "%s", "too many allocations");
+  return change(NULL, &(struct allocation){*p, n, NULL}) ? 0 : fake_fail(INTERNAL, "%s", "too many allocations");
 }
 // It finds the memory's GPU by itself (src/allocator.cc).
 int ncclMemFree(void *p) {
-  RULE(p && change(p, p), INVALID, "it is not memory of ncclMemAlloc");
+  RULE(p && change(p, NULL), INVALID, "it is not memory of ncclMemAlloc");
   RULE(!is_registered(p, -1), INVALID, "the memory is still registered"); // guide, User Buffer Registration
-  change(p, NULL);
+  RULE(!is_captured(p), INVALID, "a communicator that has captured the memory still exists");
+  change(p, &(struct allocation){0});
   return fake_free((uint64_t)p) ? fake_fail(CUDA, "%s", "free") : 0;
 }
 
 // The guide, User Buffer Registration, asks for memory of ncclMemAlloc or its like.
-#define REGISTRABLE(p, n) RULE((p) && (n) && change(p, p), INVALID, "it is not memory of ncclMemAlloc")
+#define REGISTRABLE(p, n) RULE((p) && (n) && change(p, NULL), INVALID, "it is not memory of ncclMemAlloc")
 
 static int known(ncclComm_t c, void *p, size_t n, void **handle, int symmetric) {
   *handle = NULL;
