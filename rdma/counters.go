@@ -12,30 +12,49 @@ import (
 // Counters that the machine does not provide ("N/A (no PMA)") are absent.
 type Counters map[string]uint64
 
-// ReadCounters reads the counters of a device's port.
-func ReadCounters(root fs.FS, device string, port int) (Counters, error) {
+// ReadCounters reads the counters of a device's port. A function that manages NVSwitches has none.
+func ReadCounters(root fs.FS, h HCA, port int) (Counters, error) {
+	return readCounters(root, h, port, func(name string) bool {
+		return name != "hw_counters/lifespan" // the cache lifetime in ms, not a counter
+	})
+}
+
+// readCounters is the only function that opens counters, because two kinds harm a node:
+//   - The firmware denies the query on a function that manages NVSwitches, and the kernel logs "ACCESS_REG … failed" each
+//     time (https://github.com/prometheus/node_exporter/issues/3434).
+//   - A device's own hw_counters crash the kernel outside the host's network namespace, before Linux commit a1ecb30f9085
+//     and OFED 25.04. Those of a port do not exist there.
+func readCounters(root fs.FS, h HCA, port int, isWanted func(name string) bool) (Counters, error) {
 	out := Counters{}
-	base := path.Join(sysfsDevices, device, "ports", strconv.Itoa(port))
-	for _, group := range []struct{ dir, prefix string }{
-		{path.Join(base, "counters"), ""},
-		{path.Join(base, "hw_counters"), "hw_counters/"},
-		{path.Join(sysfsDevices, device, "hw_counters"), "hw_counters/"}, // per device on older kernels
-	} {
-		names, err := listDir(root, group.dir)
+	if h.Switches {
+		return out, nil
+	}
+	type group struct{ dir, prefix string }
+	device := path.Join(sysfsDevices, h.Name)
+	base := path.Join(device, "ports", strconv.Itoa(port))
+	groups := []group{{path.Join(base, "counters"), ""}, {path.Join(base, "hw_counters"), "hw_counters/"}}
+	if _, isReplay := root.(ReplayFS); isReplay { // release 0.12 recorded and judged these
+		groups = append(groups, group{path.Join(device, "hw_counters"), "hw_counters/"})
+	}
+	for _, g := range groups {
+		names, err := listDir(root, g.dir)
 		if err != nil {
 			return nil, err
 		}
 		for _, n := range names {
-			if n == "lifespan" { // the cache lifetime in ms, not a counter
+			if !isWanted(g.prefix + n) {
 				continue
 			}
-			if v, err := strconv.ParseUint(ReadAttr(root, group.dir, n), 10, 64); err == nil {
-				out[group.prefix+n] = v
+			if v, err := strconv.ParseUint(ReadAttr(root, g.dir, n), 10, 64); err == nil {
+				out[g.prefix+n] = v
 			}
 		}
 	}
 	return out, nil
 }
+
+// ReplayFS is a root file system that replays a recording. Reading it runs no driver.
+type ReplayFS interface{ Replays() }
 
 // Delta is the increase of a counter during a run. It is meaningless if the counter is saturated.
 type Delta struct {

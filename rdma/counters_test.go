@@ -19,7 +19,8 @@ m/ports/1/counters/VL15_dropped: N/A (no PMA)
 m/ports/1/counters/port_rcv_errors: 26
 m/ports/1/hw_counters/out_of_sequence: 3
 m/ports/1/hw_counters/lifespan: 10
-`), "m", 1)
+m/hw_counters/of_the_device: 1
+`), HCA{Name: "m"}, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,6 +33,16 @@ m/ports/1/hw_counters/lifespan: 10
 		{"port_xmit_wait", 0, true}}
 	if got := before.Changed(after); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestSwitchManagerHasNoCounters(t *testing.T) {
+	root := machine("m/ports/1/counters/link_downed: 25\nm/ports/1/hw_counters/out_of_sequence: 3")
+	for isManager, want := range map[bool]int{false: 2, true: 0} {
+		r := Rail{HCA{Name: "m", Switches: isManager}, Port{Num: 1}}
+		if got, err := ReadCounters(root, r.HCA, 1); err != nil || len(got) != want || r.WasInUse(root) == isManager {
+			t.Errorf("manager %t: read %v, %v; in use: %t", isManager, got, err, r.WasInUse(root))
+		}
 	}
 }
 

@@ -13,11 +13,13 @@ import (
 // since its driver started, or has an address. Neither is enough alone: a reboot clears the counters, and a network manager may
 // remove the address with the carrier.
 func (r Rail) WasInUse(root fs.FS) bool {
-	device := path.Join(sysfsDevices, r.HCA.Name)
-	port := path.Join(device, "ports", strconv.Itoa(r.Port.Num))
-	if readCount(root, port, "counters/link_downed") > 0 {
+	const downed = "link_downed"
+	counters, _ := readCounters(root, r.HCA, r.Port.Num, func(name string) bool { return name == downed }) // it may have none
+	if counters[downed] > 0 {
 		return true
 	}
+	device := path.Join(sysfsDevices, r.HCA.Name)
+	port := path.Join(device, "ports", strconv.Itoa(r.Port.Num))
 	interfaces := path.Join(device, "device/net")
 	hadCarrier := func(name string) bool {
 		isOfPort := len(r.HCA.Ports) == 1 || readCount(root, interfaces, name+"/dev_port") == r.Port.Num-1

@@ -167,22 +167,29 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 }
 
 // findSwitchManagers sets HCA.Switches. HGX boards from B200 on manage their NVSwitches through four InfiniBand functions
-// of a ConnectX-7, which NVIDIA's Fabric Manager knows by their vital product data. Only root may read that, but no NIC
-// has four such functions on so narrow a link.
+// of a ConnectX-7 on a narrow link. A NIC has neither so many functions nor so few lanes.
+//
+// A container or a hypervisor may hide functions or the link. The vital product data then decides, as it does for NVIDIA's
+// Fabric Manager. It comes last, because only root may read it, and the kernel polls the firmware for every four bytes.
 func findSwitchManagers(root fs.FS, hcas []HCA) {
-	const chip, functions, maxLanes = "MT4129", 4, 4
+	const chip, functions, maxLanes, maxPCIeLanes = "MT4129", 4, 4, 32
+	isCandidate := func(h HCA) bool {
+		return h.Type == chip && h.Physical == "" && len(h.Ports) == 1 && h.Ports[0].LinkLayer == naming.InfiniBand
+	}
 	for i, h := range hcas {
-		if h.Type != chip {
+		if !isCandidate(h) {
 			continue
 		}
-		siblings := keep(hcas, func(o HCA) bool {
-			isInfiniBand := len(o.Ports) == 1 && o.Ports[0].LinkLayer == naming.InfiniBand
-			return isInfiniBand && o.Physical == "" && adapterOf(o.PCI) == adapterOf(h.PCI)
-		})
+		siblings := keep(hcas, func(o HCA) bool { return isCandidate(o) && adapterOf(o.PCI) == adapterOf(h.PCI) })
 		dir := path.Join(sysfsDevices, h.Name, "device")
-		lanes, _ := strconv.Atoi(ReadAttr(root, dir, "max_link_width")) // 0 if unknown
-		isNarrow := lanes > 0 && lanes <= maxLanes
-		hcas[i].Switches = len(siblings) == functions && isNarrow || strings.Contains(ReadAttr(root, dir, "vpd"), "SW_MNG")
+		lanes := readCount(root, dir, "max_link_width") // 0 or 255 if unknown
+		isNarrow, isWide := lanes > 0 && lanes <= maxLanes, lanes > maxLanes && lanes <= maxPCIeLanes
+		switch hasAllFunctions := len(siblings) == functions; {
+		case hasAllFunctions && isNarrow:
+			hcas[i].Switches = true
+		case hasAllFunctions || !isWide:
+			hcas[i].Switches = strings.Contains(ReadAttr(root, dir, "vpd"), "SW_MNG")
+		}
 	}
 }
 

@@ -2,6 +2,8 @@ package rdma
 
 import (
 	"fmt"
+	"io/fs"
+	"path"
 	"reflect"
 	"strings"
 	"testing"
@@ -136,6 +138,52 @@ func TestPickGID(t *testing.T) {
 		g, err := PickGID("m", hcas[0].Ports[0], s)
 		if err == nil && g.String() != tc.want || err != nil && !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: got %v, %v, want %s", tc.name, g, err, tc.want)
+		}
+	}
+}
+
+// vpdCounter counts how often the vital product data is opened.
+type vpdCounter struct {
+	fstest.MapFS
+	reads int
+}
+
+func (c *vpdCounter) Open(name string) (fs.File, error) {
+	if path.Base(name) == "vpd" {
+		c.reads++
+	}
+	return c.MapFS.Open(name)
+}
+
+func TestVPDIsReadOnlyInDoubt(t *testing.T) {
+	for _, c := range []struct {
+		name              string
+		functions         int
+		lanes, layer, vpd string
+		reads, managers   int
+	}{
+		{"a NIC", 1, "16", "InfiniBand", "NIC", 0, 0},
+		{"a NIC with two ports in a narrow form", 2, "8", "InfiniBand", "NIC", 0, 0},
+		{"a NIC with four Ethernet ports", 4, "16", "Ethernet", "NIC", 0, 0},
+		{"the managers", 4, "2", "InfiniBand", "SW_MNG", 0, 4},
+		{"managers with four lanes", 4, "4", "InfiniBand", "SW_MNG", 0, 4},
+		{"managers with an invented link", 4, "16", "InfiniBand", "SW_MNG", 4, 4},
+		{"two of the managers", 2, "2", "InfiniBand", "SW_MNG", 2, 2},
+		{"a manager with a hidden link", 1, "0", "InfiniBand", "SW_MNG", 1, 1},
+		{"a manager with an unknown link", 1, "255", "InfiniBand", "SW_MNG", 1, 1},
+		{"a NIC with a hidden link", 1, "0", "InfiniBand", "NIC", 1, 0},
+	} {
+		var text strings.Builder
+		for f := range c.functions {
+			for _, line := range []string{"hca_type: MT4129", fmt.Sprint("device/uevent: PCI_SLOT_NAME=0000:05:00.", f),
+				"device/max_link_width: " + c.lanes, "device/vpd: " + c.vpd, "ports/1/link_layer: " + c.layer} {
+				fmt.Fprintf(&text, "mlx5_%d/%s\n", f, line)
+			}
+		}
+		root := &vpdCounter{MapFS: machine(text.String())}
+		hcas, err := Devices(root)
+		if managers := len(keep(hcas, func(h HCA) bool { return h.Switches })); err != nil || root.reads != c.reads || managers != c.managers {
+			t.Errorf("%s: %d reads and %d managers, expected %d and %d: %v", c.name, root.reads, managers, c.reads, c.managers, err)
 		}
 	}
 }

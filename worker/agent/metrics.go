@@ -230,7 +230,7 @@ func collectPorts(emit emitFunc) {
 		emit(prometheus.GaugeValue, "busbw_port_active",
 			"Whether the RDMA port is active.", float64(stats.Bit(p.State == rdma.PortActive)), at...)
 		emit(prometheus.GaugeValue, "busbw_port_rate_bits_per_second", "Rate of the RDMA port.", p.LineGbps()*1e9, at...)
-		counters, _ := rdma.ReadCounters(root, h.Name, p.Num)
+		counters, _ := rdma.ReadCounters(root, h, p.Num)
 		for name, v := range counters {
 			emit(prometheus.CounterValue, "busbw_port_counter_total",
 				"Counters of the RDMA port by the kernel's name; port_xmit_data and port_rcv_data count 4 bytes.",

@@ -50,7 +50,7 @@ func readState(n *node.Node) (s launch.NodeState) {
 	addGPUState(n.GPUs, &s)
 	hcas, _ := rdma.HCAs(n.Root) // the machine may have none
 	for h, p := range rdma.AllPorts(hcas) {
-		counters, err := rdma.ReadCounters(n.Root, h.Name, p.Num)
+		counters, err := rdma.ReadCounters(n.Root, h, p.Num)
 		if err != nil {
 			continue
 		}

@@ -36,7 +36,7 @@ func (s *snapshot) readCounters() *Reading {
 		c := judge.Counters{Origin: judge.Origin(fmt.Sprintf("/sys/class/infiniband/%s/ports/%d/counters", h.Name, p.Num)),
 			Subject: fmt.Sprintf("%s port %d", h.Name, p.Num), Device: portOf(h, p),
 			Address: judge.LocalAddress(h.Name, strconv.Itoa(p.Num)), Ethernet: p.LinkLayer == naming.Ethernet, Gbps: p.Gbps}
-		c.Before, _ = rdma.ReadCounters(s.Root, h.Name, p.Num) // without any, the verdict is unknown
+		c.Before, _ = rdma.ReadCounters(s.Root, h, p.Num) // without any, the verdict is unknown
 		ports = slices.Concat(ports, []judge.Counters{c}, s.readMemberCounters(c, p.Bond), s.readCableCounters(c, h, p))
 	}
 	links := s.tcpLinks()

@@ -51,6 +51,9 @@ func (p *replay) Stat(name string) (fs.FileInfo, error)  { return fs.Stat(p.file
 func (p *replay) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(p.files, name) }
 func (p *replay) ReadLink(name string) (string, error)   { return fs.ReadLink(p.files, name) }
 
+// Replays implements rdma.ReplayFS.
+func (p *replay) Replays() {}
+
 // CanUse implements rdma.DeviceFS.
 func (p *replay) CanUse(name string) bool {
 	return !slices.Contains(p.refusals.Denied, name) && rdma.CanUse(p.files, name)

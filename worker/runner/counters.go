@@ -103,7 +103,7 @@ func (r *runner) snapshotCounters() (err error) {
 	}
 	for i := range r.mesh.ports {
 		p := &r.mesh.ports[i]
-		if p.before, err = rdma.ReadCounters(r.root, p.rail.HCA.Name, p.rail.Port.Num); err != nil {
+		if p.before, err = rdma.ReadCounters(r.root, p.rail.HCA, p.rail.Port.Num); err != nil {
 			return fmt.Errorf("counters of %s: %w", p.rail, err)
 		}
 	}
@@ -133,7 +133,7 @@ func (r *runner) reportCounters() (reply launch.PortsReply, err error) {
 		return reply, err
 	}
 	for _, p := range r.mesh.ports {
-		after, err := rdma.ReadCounters(r.root, p.rail.HCA.Name, p.rail.Port.Num)
+		after, err := rdma.ReadCounters(r.root, p.rail.HCA, p.rail.Port.Num)
 		if err != nil {
 			return reply, fmt.Errorf("counters of %s: %w", p.rail, err)
 		}
