@@ -187,7 +187,8 @@ ci-e2e: ## the long end-to-end tests, without the slow links of make faults and 
 
 # In TestRateFaults, too, a healthy node meets the built-in limits.
 # test-nodes-rest skips these, so none of them may depend on -all-platforms.
-CI_NODES := $(call exactly, TestHealthy TestFaults TestRateFaults TestUntidySite TestDataBetweenGPUNodes TestRealMachines TestSelftestRecordsNoSecret)
+CI_NODES := $(call exactly, TestHealthy TestFaults TestRateFaults TestUntidySite TestDataBetweenGPUNodes TestRealMachines TestSelftestRecordsNoSecret \
+  TestOnlySafeAttributesAreOpened)
 ci-nodes: ## whole machines: healthy, with each fault once, and at an untidy site (root)
 	$(MAKE) test-nodes NODES="-run '$(CI_NODES)'"
 

@@ -83,15 +83,19 @@ func keepIf(data []byte, isUsed bool) (kept []byte, isRecorded bool) {
 }
 
 // filterAttribute is the filter of sysfs, which is kept whole except for serial numbers and the empty rows of GID tables.
+// Package recording decides which attributes are opened at all.
 func filterAttribute(name string, data []byte) (kept []byte, isRecorded bool) {
 	switch dir, file := path.Split(name); {
 	case file == "vpd":
 		const managesSwitches = "SW_MNG"
-		return keepIf([]byte(managesSwitches+"\n"), bytes.Contains(data, []byte(managesSwitches)))
+		if bytes.Contains(data, []byte(managesSwitches)) {
+			return []byte(managesSwitches + "\n"), true
+		}
+		return nil, true
 	case file == "config":
 		return keepConfigSpace(data), true
 	case strings.Contains(file, "serial"), file == "product_uuid":
-		return nil, false
+		return nil, true
 	case strings.HasSuffix(dir, "/gids/") && file != "0": // a port has hundreds
 		return keepIf(data, len(bytes.Trim(data, "0:\n")) > 0)
 	}

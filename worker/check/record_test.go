@@ -253,25 +253,83 @@ func TestRecordingHasOnlyTheRegistersThatAreRead(t *testing.T) {
 	}
 }
 
-func TestRecordingHasOnlyPlainAttributes(t *testing.T) {
-	const eth = "sys/class/net/eth9/"
-	plain := []string{eth + "new", eth + "statistics/new", eth + "device/sriov_numvfs", recordedNIC + "/ports/1/new"}
-	others := []string{eth + "device/vpd", eth + "device/rom", eth + "device/resource0", eth + "device/config", eth + "vpd", eth + "pipe",
-		eth + "for_root"}
-	n := machineFrom(t, "roce.txt", sliceutil.Map(slices.Concat(plain, others), func(name string) string { return name + ": 1" })...)
+func TestRecordingOpensOnlySafeAttributes(t *testing.T) {
+	const eth, plane = "sys/class/net/eth9/", "sys/class/infiniband/smi0/"
+	safe := []string{eth + "flags", eth + "statistics/new", eth + "bonding/xmit_hash_policy", eth + "device/sriov_numvfs",
+		recordedNIC + "/ports/1/has_smi", recordedNIC + "/ports/1/hw_counters/new", plane + "ports/2/counters/symbol_error"}
+	others := []string{eth + "device/vpd", eth + "device/rom", eth + "device/resource0", eth + "device/config", eth + "vpd", eth + "mtu",
+		eth + "num_prio_hp", eth + "dev_id", eth + "ifalias", eth + "bonding/new", recordedNIC + "/new", recordedNIC + "/ports/1/new"}
+	n := machineFrom(t, "roce.txt", sliceutil.Map(slices.Concat(safe, others), func(name string) string { return name + ": 1" })...)
 	g := guard(n)
-	g.MapFS[eth+"pipe"].Mode, g.MapFS[eth+"for_root"].Mode = fs.ModeNamedPipe|0o444, 0o400
+	g.MapFS[eth+"mtu"].Mode = fs.ModeNamedPipe | 0o444
+	g.MapFS[eth+"new_link"] = &fstest.MapFile{Mode: fs.ModeSymlink, Data: []byte("../../infiniband/smi0")}
 	g.opened = func(name string) {
 		if slices.Contains(others, name) {
 			t.Errorf("%s was opened", name)
 		}
 	}
 	_, tree := expectReplay(t, n, Options{})
-	dir := unpackTree(t, tree)
-	for _, name := range plain {
-		if got := rdma.ReadAttr(os.DirFS(dir), ".", name); got != "1" {
+	files := os.DirFS(unpackTree(t, tree))
+	for _, name := range safe {
+		if got := rdma.ReadAttr(files, ".", name); got != "1" {
 			t.Errorf("%s is %q", name, got)
 		}
+	}
+	for _, name := range others {
+		if data, err := fs.ReadFile(files, name); err != nil || len(data) > 0 {
+			t.Errorf("expected only the name of %s: %q, %v", name, data, err)
+		}
+	}
+	if to, _ := fs.ReadLink(files, eth+"new_link"); to != "../../infiniband/smi0" {
+		t.Errorf("the link leads to %q", to)
+	}
+}
+
+// A check that asks for an unknown attribute gets none while it is recorded, and the selftest says so. A replay has no such limit.
+func TestRecordingRefusesUnknownAttributes(t *testing.T) {
+	const unknown = "sys/class/net/eth9/num_prio_hp"
+	n := machineFrom(t, "roce.txt", unknown+": 1")
+	guard(n).opened = func(name string) {
+		if name == unknown {
+			t.Errorf("%s was opened", name)
+		}
+	}
+	n, _, r := Record(n, Options{})
+	got := rdma.ReadAttr(n.Root, ".", unknown)
+	tree, gap := r.Finish(t.Context())
+	if got != "" || gap == nil || !strings.Contains(gap.Error(), unknown) {
+		t.Errorf("read %q, with the gap %v", got, gap)
+	}
+	dir := unpackTree(t, tree)
+	writeBelow(t, dir, unknown, "2")
+	if replayed, _, err := ReadRoot("", dir); err != nil || rdma.ReadAttr(replayed.Root, ".", unknown) != "2" {
+		t.Errorf("the replay lacks %s: %v", unknown, err)
+	}
+}
+
+func writeBelow(t *testing.T, dir, name, text string) {
+	t.Helper()
+	at := filepath.Join(dir, name)
+	if err := errors.Join(os.MkdirAll(filepath.Dir(at), 0o755), os.WriteFile(at, []byte(text), 0o644)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Release 0.12 recorded a device's own counters. Only a replay reads them.
+func TestReplayReadsTheCountersOfADevice(t *testing.T) {
+	const counter = recordedNIC + "/hw_counters/own"
+	_, tree := expectReplay(t, machineFrom(t, "roce.txt", counter+": 7"), Options{})
+	dir := unpackTree(t, tree)
+	if _, err := os.Stat(filepath.Join(dir, counter)); err == nil {
+		t.Errorf("%s was recorded", counter)
+	}
+	writeBelow(t, dir, counter, "7")
+	n, _, err := ReadRoot("", dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if counters, err := rdma.ReadCounters(n.Root, rdma.HCA{Name: "mlx5_0"}, 1); counters["hw_counters/own"] != 7 {
+		t.Errorf("read %v, %v", counters, err)
 	}
 }
 
@@ -288,11 +346,11 @@ func TestRecordingFollowsNoLinkOutOfSysfs(t *testing.T) {
 
 // An attribute that blocks costs only what had not been recorded yet.
 func TestRecordingEndsInTime(t *testing.T) {
-	n := machineFrom(t, "roce.txt", "sys/class/net/eth9/slow: 1")
+	n := machineFrom(t, "roce.txt", "sys/class/net/eth9/phys_switch_id: 1")
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	guard(n).opened = func(name string) {
-		if path.Base(name) == "slow" {
+		if path.Base(name) == "phys_switch_id" {
 			cancel()
 			<-t.Context().Done()
 		}

@@ -236,7 +236,8 @@ func TestSelftestRecordsNoSecret(t *testing.T) {
 	m.Put("sys/class/dmi/id/chassis_serial", "planted-chassis")
 	m.Put(m.NICSlot("mlx5_1")+"/vpd", "SN planted-vpd")
 	m.Put(m.NICSlot("mlx5_1")+"/net/ens1f1np1/ifalias", "planted-customer")
-	m.Put(m.NICSlot("mlx5_1")+"/net/ens1f1np1/future_attribute", "kept-attribute")
+	m.Put(m.NICSlot("mlx5_1")+"/net/ens1f1np1/future_attribute", "planted-attribute")
+	m.Put(m.NICSlot("mlx5_1")+"/net/ens1f1np1/phys_switch_id", "kept-attribute")
 	dir := install(t, m)
 	root := expectReplay(t, dir, m)
 	found := strings.Join(verdicts(t, replayed(t, root, "check")), "\n")
@@ -245,7 +246,7 @@ func TestSelftestRecordsNoSecret(t *testing.T) {
 		t.Error(errs)
 	}
 	archive := readSelftest(t, dir)
-	expectAll(t, archive.text("future_attribute"), "kept-attribute")
+	expectAll(t, archive.text("phys_switch_id"), "kept-attribute")
 	for name, text := range archive {
 		if _, rest, isLeaked := strings.Cut(name+"\n"+text, "planted-"); isLeaked {
 			t.Errorf("%s has planted-%.20s", name, rest)

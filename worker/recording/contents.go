@@ -39,6 +39,9 @@ func (r *Recorder) Open(name string) (fs.File, error) {
 
 // read reads and filters a file, and records it under the path at, unless that is "".
 func (r *Recorder) read(name, at string) fileData {
+	if isInSysfs(name) && !r.mayOpen(name, at) {
+		return fileData{err: &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}}
+	}
 	data, err := readEnd(r.root, name)
 	if err != nil {
 		if _, isRecorded := r.filter(name, nil); isRecorded && !isInSysfs(name) { // many attributes fail, and are recorded as empty
@@ -54,6 +57,18 @@ func (r *Recorder) read(name, at string) fileData {
 		r.noteGap(fmt.Errorf("%q was read, but may not be recorded", name))
 	}
 	return fileData{data: kept}
+}
+
+// mayOpen reports whether an attribute, which is recorded under the path at, exists and is safe to read.
+func (r *Recorder) mayOpen(name, at string) bool {
+	if at == "" {
+		return false
+	}
+	if !IsSafe(at) {
+		r.noteGap(fmt.Errorf("%q was not read, because it is not known to be safe", name))
+		return false
+	}
+	return true
 }
 
 // readEnd returns the last node.MaxFileBytes of a regular file. Opening a pipe or a device may block.

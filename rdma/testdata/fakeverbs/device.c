@@ -7,7 +7,8 @@
 #include <sys/stat.h>
 
 int fake_read(const char *path, char *to, int n) {
-  int fd = open(path, O_RDONLY | O_CLOEXEC), k = fd < 0 ? -1 : (int)read(fd, to, n - 1);
+  // O_NOCTTY tells these calls from busbw's in a trace (worker/nodetest/reads_test.go).
+  int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), k = fd < 0 ? -1 : (int)read(fd, to, n - 1);
   if (fd >= 0) close(fd);
   to[k < 0 ? 0 : k] = 0;
   to[strcspn(to, "\n")] = 0;
