@@ -491,3 +491,26 @@ func TestOnlyRankZeroIsListed(t *testing.T) {
 		}
 	}
 }
+
+func TestAnImportRecordsItsThreadsAndGPUs(t *testing.T) {
+	const row = `{"size":1048576,"count":262144,"type":"float","redop":"sum","root":"-1",` +
+		`"out_of_place":{"time":100,"alg_bw":10.49,"bus_bw":18.35,"nwrong":0}}`
+	for _, c := range []struct {
+		threads, gpus int64
+		want          string
+	}{{1, 1, record.Processes}, {8, 1, record.Threads}, {1, 8, record.SharedThreads}, {2, 4, record.SharedThreads}} {
+		for _, text := range []string{
+			fmt.Sprintf("# nThread %d nGpus %d minBytes 1048576 maxBytes 1048576 step: 2(factor) warmup iters: 1 iters: 20 "+
+				"agg iters: 1 validation: 1 graph: 3\n", c.threads, c.gpus) + newHead + sweepOf(8, 100),
+			fmt.Sprintf(`{"config":{"nthreads":%d,"ngpus":%d,"iterations":20,"graph":3},"results":[%s]}`, c.threads, c.gpus, row),
+		} {
+			_, records := importText(t, text)
+			if r := records[0]; r.Layout != c.want || r.Stated.Threads != c.threads || r.Stated.GPUsPerThread != c.gpus || r.GraphLaunches != 3 {
+				t.Errorf("layout %q, -t %d -g %d -G %d from\n%s", r.Layout, r.Stated.Threads, r.Stated.GPUsPerThread, r.GraphLaunches, text)
+			}
+		}
+	}
+	if _, records := importText(t, newHead+sweepOf(8, 100)); records[0].RankLayout() != "" {
+		t.Errorf("a log without a banner has the layout %q", records[0].RankLayout())
+	}
+}

@@ -17,6 +17,9 @@ type Stated struct {
 	P999        *float64 `json:"p999_s,omitempty"`
 	Max         *float64 `json:"max_s,omitempty"`
 	Stdev       *float64 `json:"stdev_s,omitempty"`
+	// Threads and GPUsPerThread are -t and -g of nccl-tests, for each of its processes.
+	Threads       int64 `json:"threads,omitempty"`
+	GPUsPerThread int64 `json:"gpus_per_thread,omitempty"`
 	// UnequalGroups is true if the groups differ in size. The numbers and Result.Ranks are then those of the first.
 	UnequalGroups bool `json:"unequal_groups,omitempty"`
 	// Failure is why the log failed as a whole, although this size has a result.

@@ -162,3 +162,9 @@ func TestCommonSize(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLayoutsOfLogsShareATable(t *testing.T) {
+	alone, two := logged("a", 1, 1), logged("b", 2, 1)
+	alone.Layout, two.Layout = record.SharedThreads, record.Processes
+	onlyTable(t, alone, two, logged("an import of 0.12", 4, 1))
+}

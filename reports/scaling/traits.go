@@ -70,10 +70,11 @@ func traitsOf(r *record.Result, machines map[launchSite]traits) traits {
 	unsplit := *r
 	unsplit.Split = nil // the grouping has it
 	all.set(options, "", unsplit.Variant())
-	all.set(layout, "", r.RankLayout())
 	if r.IsImported() {
 		all.set(tool, "", r.Source)
 		all.set(gpuModel, "", inventoryValues(r, record.ItemGPU)) // only if they are mixed
+	} else { // a series of logs often has -g 8 on one node, and a process for each GPU on more
+		all.set(layout, "", r.RankLayout())
 	}
 	switch {
 	case r.Model != nil:

@@ -161,6 +161,8 @@ type reportConfig struct {
 	Warmup     int64  `json:"warmup_iters"`
 	Iterations int64  `json:"iterations"`
 	Aggregated int64  `json:"aggregated_iterations"`
+	Graph      int64  `json:"graph"`
+	Threads    int64  `json:"nthreads"`
 	GPUs       int64  `json:"ngpus"`                // per thread
 	Blocking   any    `json:"blocking_collectives"` // "true" or "false"
 	Busbw      string `json:"busbw"`                // the header line, if busbw wrote the report
@@ -318,8 +320,9 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 		job.NCCL.SetEnv(k, v)
 	}
 	if c := &j.config; j.hasConfig {
-		blk.banners = append(blk.banners,
-			banner{min: c.Min, max: c.Max, warmup: c.Warmup, iters: c.Iterations, agg: c.Aggregated, gpus: c.GPUs})
+		blk.banners = append(blk.banners, banner{
+			threads: c.Threads, gpus: c.GPUs, min: c.Min, max: c.Max, warmup: c.Warmup, iters: c.Iterations, agg: c.Aggregated, graph: c.Graph,
+		})
 		blk.mode = j.blockingMode()
 		if m := busbwHeader.FindStringSubmatch(c.Busbw); m != nil {
 			blk.busbwHeader = m[1:]

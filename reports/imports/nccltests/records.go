@@ -342,6 +342,7 @@ func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *infer
 	base.Notes = recordNotes(w)
 	stated := w.shortfall(blk, run)
 	stated.UnequalGroups = w.unequalRanks > 0
+	blk.applyLayout(&base, &stated)
 	if w.Rows == 0 {
 		s.emitEmpty(base, stated, blk, w)
 		return
@@ -390,6 +391,25 @@ func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *infer
 			s.Emit(r.line, &out)
 		}
 	}
+}
+
+// applyLayout records how nccl-tests ran the ranks of a node. The banner that busbw writes does not show that.
+func (blk *block) applyLayout(r *record.Result, stated *record.Stated) {
+	if len(blk.banners) == 0 || blk.busbwHeader != nil {
+		return
+	}
+	b := blk.banners[0]
+	switch {
+	case min(b.threads, b.gpus) < 1:
+		return
+	case b.gpus > 1:
+		r.Layout = record.SharedThreads
+	case b.threads > 1:
+		r.Layout = record.Threads
+	default:
+		r.Layout = record.Processes
+	}
+	stated.Threads, stated.GPUsPerThread = b.threads, b.gpus
 }
 
 // recordNotes returns the notes that every record of a run carries.
