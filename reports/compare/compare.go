@@ -35,7 +35,8 @@ type Comparison struct {
 	hasJob        bool       // a side is a training job
 	gaps          []gap      // one per side; nil with a job
 	carriers      []carrierChange
-	pooling       string // says that hosts were pooled
+	methods       [][]methodChange // by variant
+	pooling       string           // says that hosts were pooled
 }
 
 // Row is one case: an operation at one size in one scope.
@@ -111,7 +112,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	if base := sides[0]; !slices.ContainsFunc(base.Results, showsTest) {
 		return nil, fmt.Errorf("%w: %s failed: %s", ErrNothingInCommon, base.Label, textfmt.Sanitize(base.Results[0].Error, 200))
 	}
-	sides = withSameNames(sides)
+	sides = withSameTerms(withSameNames(sides))
 	c.Nodes = nodeRows(sides)
 	sides, c.Warnings = alignJobs(withScopes(withLoopback(sides)))
 	varying := varyingWithinSide(sides)
@@ -151,6 +152,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 			c.judge(i)
 			c.judgeMeans(i)
 			c.carriers = append(c.carriers, carrierChanges(sides, i, cases, order)...)
+			c.methods = append(c.methods, methodChanges(sides, i, cases, order))
 		}
 	}
 	c.findDifferences(sides, cases, order, apart)

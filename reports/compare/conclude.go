@@ -65,7 +65,7 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	if c.sequential {
 		notes = append(notes, "measured at different times: a change in the machine would look the same")
 	}
-	out.Note = strings.Join(notes, "; ")
+	out.Note = strings.Join(slices.Concat(c.methodTexts(), notes), "; ")
 	return out
 }
 

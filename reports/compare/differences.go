@@ -24,7 +24,7 @@ type Differ struct {
 
 // chosenDimensions are the dimensions that a user chooses, besides the settings in Config. They split a case into
 // rows if they vary within one side.
-var chosenDimensions = []string{"algorithm", "engine", layoutDimension, "memory", "mode", "aggregate", "options",
+var chosenDimensions = []string{"algorithm", "engine", layoutDimension, "memory", "mode", timingDimension, "aggregate", "options",
 	"ranks", "nodes", "groups", hostsDimension}
 
 // nodeDimensions describe which nodes took part. Together they count as one difference.
@@ -36,6 +36,7 @@ var derivedDimensions = []string{"version", "link", "chosen algorithm", schedule
 const (
 	scheduleDimension = "schedule"
 	layoutDimension   = "layout"
+	timingDimension   = "timing"
 	libraryDimension  = "library" // the setting that names NCCL's file
 )
 
@@ -45,7 +46,8 @@ func lacks(r *record.Result, d string) bool {
 		return record.IsUnnamed(r.Hosts)
 	}
 	neverRan := r.Error != "" && slices.Contains(derivedDimensions, d)
-	return (d == scheduleDimension || d == layoutDimension || neverRan) && dimension(r, d) == ""
+	isOptional := d == scheduleDimension || d == layoutDimension || d == timingDimension
+	return (isOptional || neverRan) && dimension(r, d) == ""
 }
 
 // heading is the Config key for a title written above a log. It is a name, not a setting.
@@ -62,10 +64,9 @@ func dimension(r *record.Result, what string) string {
 	case "engine":
 		return r.Engine
 	case layoutDimension:
-		if r.TotalRanks() == r.Nodes {
-			return "" // with one rank on each node, both are the same
-		}
-		return r.RankLayout()
+		return layoutOf(r)
+	case timingDimension:
+		return timingOf(r)
 	case "memory":
 		return r.Memory
 	case "mode":
@@ -100,8 +101,11 @@ func dimension(r *record.Result, what string) string {
 	if v, ok := r.Config[what]; ok {
 		return record.RedactValue(what, v)
 	}
-	if what == loggedNCCLVersion {
-		return cmp.Or(r.Effective[record.NCCLVersion], unset) // where busbw's own results have it
+	switch what { // busbw's own results have these elsewhere
+	case loggedNCCLVersion:
+		return cmp.Or(r.Effective[record.NCCLVersion], unset)
+	case record.ImportedGPU:
+		return cmp.Or(r.Effective[record.GPUModel], unset)
 	}
 	return unset
 }
@@ -206,6 +210,10 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 // valuesInCase returns the distinct values of dimension d that each side has in the results of one case.
 func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]string {
 	values := make([][]string, len(results))
+	log := firstOf(results, isOfNCCLTests)
+	if log != nil && firstOf(results, isOwnOnNCCL) != nil && isOnlyNaming(log, d) {
+		return values
+	}
 	for i, rs := range results {
 		for j := range rs {
 			r := &rs[j]
@@ -215,14 +223,32 @@ func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]strin
 			if lacks(r, d) {
 				continue
 			}
-			if d == "options" && r.Average == record.AverageMean && len(c.importTimings) > 0 {
-				r = new(*r)
-				r.Average = "" // it is the default of nccl-tests, whose logs do not show -a
+			if d == "options" && len(c.importTimings) > 0 {
+				r = withoutUnloggedOptions(r, log)
 			}
 			values[i] = textfmt.AppendUnique(values[i], dimension(r, d))
 		}
 	}
 	return values
+}
+
+func isOwnOnNCCL(r *record.Result) bool { return r.OnNCCL() && !r.IsImported() }
+
+// isOnlyNaming reports whether a log of nccl-tests differs in dimension d even from the run that reproduces it.
+func isOnlyNaming(log *record.Result, d string) bool {
+	return d == loggedTestsVersion || (d == "algorithm" || d == "link") && dimension(log, d) == ""
+}
+
+// withoutUnloggedOptions returns r without what a log does not show: nccl-tests' default -a 1, and the rule of a split. log may be nil.
+func withoutUnloggedOptions(r, log *record.Result) *record.Result {
+	r = new(*r)
+	if r.Average == record.AverageMean {
+		r.Average = ""
+	}
+	if log != nil && log.Groups > 1 {
+		r.Split = nil
+	}
+	return r
 }
 
 // sameSets reports whether all lists that are not empty have the same values, in any order.

@@ -16,8 +16,11 @@ import (
 // notRecorded is the value of a side whose files lack an item of the inventory.
 const notRecorded = "(not recorded)"
 
-// loggedNCCLVersion is the Config key of NCCL's version in an imported log.
-const loggedNCCLVersion = "nccl_version"
+// The Config keys of the versions of NCCL and nccl-tests in an imported log.
+const (
+	loggedNCCLVersion  = "nccl_version"
+	loggedTestsVersion = "nccl_tests"
+)
 
 // Limits of the text of one item on one side.
 const (

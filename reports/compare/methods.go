@@ -1,0 +1,170 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// Timing and layout are the method of a measurement. They change the time of a small collective severalfold, so a difference in
+// them can feign a loss, or hide one.
+
+// The values of timingDimension.
+const (
+	timedAtEnds = "the ends of a batch"
+	timedEach   = "each iteration"
+)
+
+// timingOf returns what was timed for the mean of queued iterations on NCCL, and "" for any other result.
+func timingOf(r *record.Result) string {
+	isMean := r.Average != "" || isOfNCCLTests(r)
+	switch {
+	case !isMean || !r.OnNCCL() || r.Mode != record.Pipelined || r.GraphLaunches > 0:
+		return ""
+	case r.EndsOnly || r.IsImported() && len(r.Seconds) <= 1:
+		return timedAtEnds
+	}
+	return timedEach
+}
+
+// layoutOf describes how the ranks of a node were run, or returns "" if that is unknown.
+func layoutOf(r *record.Result) string {
+	switch {
+	case r.TotalRanks() == r.Nodes:
+		return "" // with one rank on each node, all are the same
+	case r.Layout == record.SharedThreads && r.Stated != nil:
+		return fmt.Sprintf("%d GPUs per thread", r.Stated.GPUsPerThread)
+	}
+	return r.RankLayout()
+}
+
+func isOfNCCLTests(r *record.Result) bool {
+	return r.Source == record.ImportedSource+"nccl-tests" || r.Source == record.ImportedSource+"rccl-tests"
+}
+
+// hasMethod reports whether r was measured by busbw or nccl-tests, which have the same flags.
+func hasMethod(r *record.Result) bool {
+	return isMeasured(r) && !r.IsPrediction() && !r.LinkTest() && (!r.IsImported() || isOfNCCLTests(r))
+}
+
+// A methodChange says that a variant was not measured in the same way as the baseline.
+type methodChange struct {
+	what  string // "timing" or "layout"
+	sides string // "B and A"
+	step  string // how to make them equal
+}
+
+func (m methodChange) text() string {
+	return fmt.Sprintf("%s differ in %s, which can feign or hide a change at small sizes: %s", m.sides, m.what, m.step)
+}
+
+// A methodSample is one record of a side.
+type methodSample struct {
+	label string
+	*record.Result
+}
+
+// methodChanges returns the first difference in timing and the first in layout, in the cases that a variant shares with the baseline.
+func methodChanges(sides []Side, side int, cases map[string][][]record.Result, order []string) (all []methodChange) {
+	base, mine := textfmt.SanitizeCell(sides[0].Label), textfmt.SanitizeCell(sides[side].Label)
+	for _, aspect := range []struct {
+		what string
+		step func(again, like methodSample) string
+	}{{"timing", timingStep}, {"layout", layoutStep}} {
+		for _, k := range order {
+			like, again := methodSample{base, firstOf(cases[k][:1], hasMethod)}, methodSample{mine, firstOf(cases[k][side:side+1], hasMethod)}
+			if like.Result == nil || again.Result == nil {
+				continue
+			}
+			if again.IsImported() && !like.IsImported() { // busbw can follow a log
+				again, like = like, again
+			}
+			if step := aspect.step(again, like); step != "" {
+				all = append(all, methodChange{aspect.what, mine + " and " + base, step})
+				break
+			}
+		}
+	}
+	return all
+}
+
+// timingStep says which flags give one side the timing of another, or returns "" if it has that.
+func timingStep(again, like methodSample) string {
+	var with, without []string
+	differs := func(flag string, has, needs int, isUnset bool) {
+		switch {
+		case has == needs:
+		case isUnset:
+			without = append(without, flag)
+		default:
+			with = append(with, flag+" "+strconv.Itoa(needs))
+		}
+	}
+	modes := []string{record.Pipelined, record.BarrierTimed, record.Blocking, record.Barrier}
+	if has, needs := slices.Index(modes, again.Mode), slices.Index(modes, like.Mode); min(has, needs) >= 0 {
+		differs("-z", has, needs, false)
+	}
+	switch has, needs := slices.Index(record.Averages(), again.Average), slices.Index(record.Averages(), like.Average); {
+	case !like.IsImported():
+		differs("-a", has, needs, needs < 0)
+	case !again.IsImported() && has < 0: // a log does not show its -a
+		with = append(with, "-a 1")
+	}
+	differs("-m", max(again.Aggregate, 1), max(like.Aggregate, 1), false)
+	differs("-G", again.GraphLaunches, like.GraphLaunches, like.GraphLaunches == 0)
+	switch has, needs := timingOf(again.Result), timingOf(like.Result); {
+	case needs == timedEach && has != timedEach:
+		with = append(with, "-I 1")
+	case needs == timedAtEnds && has == timedEach:
+		without = append(without, "-I", "-J")
+	}
+	return measureAgain(again.label, strings.Join(with, " "), without)
+}
+
+// layoutStep says which flags give one side the layout of another, or returns "" if it has that.
+func layoutStep(again, like methodSample) string {
+	if has, needs := layoutOf(again.Result), layoutOf(like.Result); has == "" || needs == "" || has == needs {
+		return ""
+	}
+	if like.Layout == record.SharedThreads && !again.IsImported() { // busbw has a thread for each GPU, as jobs do
+		again, like = like, again
+	}
+	perNode := like.TotalRanks() / max(like.Nodes, 1) // a log may not show its nodes
+	if again.Nodes > 0 {
+		perNode = again.TotalRanks() / again.Nodes
+	}
+	switch layout := like.RankLayout(); {
+	case layout == record.Processes && again.IsImported():
+		return measureAgain(again.label, "-t 1 -g 1 and a process for each GPU", nil)
+	case layout == record.Processes:
+		return measureAgain(again.label, "", []string{"-g", "-t"})
+	case layout == record.SharedThreads && like.Stated != nil:
+		return measureAgain(again.label, fmt.Sprintf("-t %d -g %d", like.Stated.Threads, like.Stated.GPUsPerThread), nil)
+	}
+	return measureAgain(again.label, fmt.Sprintf("-t %d -g 1", perNode), nil)
+}
+
+// measureAgain returns a text such as "measure B again with -z 3, without -a", or "" if no flag changes.
+func measureAgain(label, with string, without []string) string {
+	var changes []string
+	if with != "" {
+		changes = append(changes, "with "+with)
+	}
+	if without != nil {
+		changes = append(changes, "without "+textfmt.And(without))
+	}
+	if changes == nil {
+		return ""
+	}
+	return "measure " + label + " again " + strings.Join(changes, ", ")
+}
+
+// methodTexts returns a note for each difference in timing or layout.
+func (c *Comparison) methodTexts() []string {
+	return sliceutil.Map(slices.Concat(c.methods...), methodChange.text)
+}

@@ -1,0 +1,119 @@
+package compare
+
+import (
+	"slices"
+	"strconv"
+
+	"busbw/collectives"
+	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+)
+
+// A log of nccl-tests and the run that reproduces it describe one test in different terms. The functions here change a record
+// only to meet one of another side.
+
+// withSameTerms returns the sides with one scope, reduction and size for each test.
+func withSameTerms(sides []Side) []Side {
+	sides = slices.Clone(sides)
+	for i := range sides {
+		sides[i].Results = slices.Clone(sides[i].Results)
+	}
+	alignScopes(sides)
+	alignReductions(sides)
+	alignSizes(sides)
+	return sides
+}
+
+// allRecords returns the records of all sides, for changing them.
+func allRecords(sides []Side) (all []*record.Result) {
+	for _, s := range sides {
+		all = append(all, sliceutil.Pointers(s.Results)...)
+	}
+	return all
+}
+
+// A grouping is an operation on some groups of ranks, under the name of a scope.
+type grouping struct {
+	op, scope            string
+	nodes, groups, ranks int
+}
+
+func groupingOf(r *record.Result, scope string) grouping {
+	return grouping{r.Op, scope, r.Nodes, max(r.Groups, 1), r.Ranks}
+}
+
+// narrowScope returns intra or cross for a record of scope global that has the groups of that scope, and otherwise "".
+func narrowScope(r *record.Result) string {
+	span := r.NodesPerGroup()
+	if r.Split == nil && r.Groups > 1 {
+		span, _ = strconv.Atoi(r.Effective[record.GroupNodes]) // of an imported split; 0 if the groups differ
+	}
+	switch {
+	case r.Scope != record.GlobalScope || r.HasUnequalGroups():
+		return ""
+	case span == 1 && max(r.Groups, 1) == r.Nodes:
+		return record.IntraScope
+	case span == r.Nodes && r.Ranks == r.Nodes:
+		return record.CrossScope
+	}
+	return ""
+}
+
+// alignScopes renames scope global where another side has the same groups only as intra or cross. A side that has measured them
+// under both names keeps both.
+func alignScopes(sides []Side) {
+	has := sliceutil.Map(sides, func(s Side) map[grouping]bool {
+		all := map[grouping]bool{}
+		for i := range s.Results {
+			all[groupingOf(&s.Results[i], s.Results[i].Scope)] = true
+		}
+		return all
+	})
+	for side, s := range sides {
+		for _, r := range sliceutil.Pointers(s.Results) {
+			global, narrow := groupingOf(r, record.GlobalScope), groupingOf(r, narrowScope(r))
+			hasOnlyNarrow := func(other map[grouping]bool) bool { return other[narrow] && !other[global] }
+			if narrow.scope != "" && !has[side][narrow] && slices.ContainsFunc(has, hasOnlyNarrow) {
+				r.Scope = narrow.scope
+			}
+		}
+	}
+}
+
+// alignReductions drops the reduction of an operation that does not reduce, if some record has none. sendrecv_perf prints one.
+func alignReductions(sides []Side) {
+	for _, ofOp := range sliceutil.GroupBy(allRecords(sides), func(r *record.Result) string { return r.Op }) {
+		op, err := collectives.ParseOp(ofOp[0].Op)
+		if err != nil || op.Reduces() || !slices.ContainsFunc(ofOp, func(r *record.Result) bool { return r.Redop == "" && r.Dtype != "" }) {
+			continue
+		}
+		for _, r := range ofOp {
+			r.Redop = ""
+		}
+	}
+}
+
+// alignSizes gives an imported record the requested size of a run that moved as many bytes. A log shows only rounded sizes, and
+// 0 for all that are too small.
+func alignSizes(sides []Side) {
+	type buffer struct {
+		op, dtype string
+		ranks     int
+		bytes     int64
+	}
+	bufferOf := func(r *record.Result) buffer { return buffer{r.Op, r.Dtype, r.Ranks, r.Bytes} }
+	all, asked := allRecords(sides), map[buffer]int64{}
+	for _, r := range all {
+		if r.Bytes == 0 {
+			r.Asked = 0
+		}
+		if _, isKnown := asked[bufferOf(r)]; !isKnown && !r.IsImported() {
+			asked[bufferOf(r)] = r.RequestedBytes()
+		}
+	}
+	for _, r := range all {
+		if size := asked[bufferOf(r)]; size > 0 && r.IsImported() {
+			r.Asked = size
+		}
+	}
+}
