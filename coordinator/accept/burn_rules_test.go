@@ -102,3 +102,27 @@ func TestOneMoreBadReadingNeverImprovesAGPU(t *testing.T) {
 		}
 	}
 }
+
+// Fewer than a quarter of the readings fail, so only their duration can fail the GPU.
+func TestLaterShortSlowdownOfAGPUErasesNoLastingOne(t *testing.T) {
+	const readings = 120
+	for seed := range uint64(40) {
+		rng := rand.New(rand.NewPCG(seed, 2))
+		check := record.Finding{ID: findingid.GPUThrottle, Verdict: record.Pass, Device: record.GPUDevice(0, "0000:1a:00.0")}
+		lasting, short := rng.IntN(40), 60+rng.IntN(readings-60)
+		for _, hasLasting := range []bool{false, true} {
+			var log BurnLog
+			log.Add(BurnReading{Device: check.Device.Name, PCI: check.Device.PCI, GFLOPS: 50e3})
+			for i := range readings {
+				f := check
+				if i == short || hasLasting && i >= lasting && i < lasting+4 {
+					f.Verdict = record.Fail
+				}
+				log.AddCheck(f, time.Duration(i)*5*time.Second)
+			}
+			if got := record.Worst(log.UpdateChecks([]record.Finding{check})); (got == record.Fail) != hasLasting {
+				t.Errorf("seed %d: %s after one bad reading; with 15 s of them before it: %t", seed, got, hasLasting)
+			}
+		}
+	}
+}
