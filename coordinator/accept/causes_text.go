@@ -10,6 +10,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/findingmerge"
 	"busbw/reports/record"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -53,13 +54,18 @@ func (in *Input) causes(faults []*fault) (out []Cause) {
 		}
 		out = append(out, mergeNodes(mergeDevices(causes), len(in.Nodes))...)
 	}
-	slices.SortStableFunc(out, func(a, b Cause) int { return compareVerdicts(a.Verdict, b.Verdict) })
+	slices.SortStableFunc(out, func(a, b Cause) int {
+		return cmp.Or(compareVerdicts(a.Verdict, b.Verdict), stats.Bit(a.isExcused())-stats.Bit(b.isExcused()))
+	})
 	for i := range out {
 		c := &out[i]
 		c.Text, c.Symptoms = textfmt.OneLine(strings.TrimPrefix(c.who+c.what+c.checkName(), ": ")), describeSymptoms(c.symptoms)
 	}
 	return out
 }
+
+// isExcused reports whether links between switches can explain a cause, so that it is listed after them.
+func (c *Cause) isExcused() bool { return c.root.finding.Measured.OfPaths }
 
 // isOnlyOfPartners reports whether a cause concerns none of the nodes that --only names. The headline lists such partners.
 func (in *Input) isOnlyOfPartners(c *Cause) bool {
@@ -335,6 +341,14 @@ func (p *problem) subject() string {
 // isMinor reports whether a cause is the warning of a check that keeps no node from passing, and casts no doubt on what was measured.
 func (c *Cause) isMinor() bool {
 	return c.Verdict == record.Warn && isHealthCheck(c.ID) && c.ID != findingid.GPUProcesses && c.ID != findingid.OtherPorts
+}
+
+// suspects reports whether the diagnosis of a cause suspects the setting of which a check has warned on the same nodes.
+func (c *Cause) suspects(warning *Cause) bool {
+	if c.isStored() || c.isMinor() || !c.shown.diagnosis.hasCause() {
+		return false
+	}
+	return slices.Contains(c.shown.diagnosis.cause.suspects(), warning.ID) && shareNodes(c.Nodes, warning.Nodes)
 }
 
 // checkName returns the id of a minor cause in parentheses, without which "GPU 0: off" would alarm a reader.

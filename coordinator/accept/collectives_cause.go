@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -134,6 +135,12 @@ func (in *Input) findSlowBlocks(out map[collectiveKey]*slowCollective, hasSlowPa
 	}
 	smallest := slices.MinFunc(blocks, func(a, b Block) int { return len(a.Hosts) - len(b.Hosts) })
 	d := &slowCollective{cause: ncclOrFabric, sweep: in.sweepCommand(smallest)}
+	hasStagedNode := func(b Block) bool {
+		return slices.ContainsFunc(b.Hosts, func(host string) bool { return in.StagedOnNCCL[host] })
+	}
+	if sliceutil.All(blocks, hasStagedNode) {
+		d = &slowCollective{cause: ncclOrFabric, link: stagedLink()}
+	}
 	for _, b := range blocks {
 		out[newCollectiveKey(b.Limit.Describe(), b.Hosts)] = d
 		if b.Limit == smallest.Limit && len(b.Hosts) == len(smallest.Hosts) {

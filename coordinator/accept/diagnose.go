@@ -90,6 +90,8 @@ func (in *Input) explain(nodes []string, findings ...[]record.Finding) []*fault 
 				p.diagnosis = in.diagnoseDevice(p.test, f.checksOf(p, harmless), slowTypes[profile.DeviceTypeOf(p.test.result)])
 			case p == f.root && p.collective != nil:
 				p.diagnosis = p.collective.diagnosis()
+			case p == f.root && in.isSlowWithoutGPUDirect(p):
+				p.diagnosis = (&slowCollective{cause: ncclOrFabric, link: stagedLink()}).diagnosis()
 			case p == f.root && p.finding.ID == findingid.NodeSpeed:
 				p.diagnosis = in.diagnoseSlowNode(p.finding.Node)
 			case p == f.root:

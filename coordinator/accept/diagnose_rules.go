@@ -50,6 +50,21 @@ const (
 	commonToAll
 )
 
+// suspects returns the ids of the checks of the settings that the remedy of a reason tells the user to check.
+func (r reason) suspects() []string {
+	switch r {
+	case gpuDirectPath:
+		return []string{findingid.GPUDirect, findingid.PCIeACS, findingid.PCIeIOMMU, findingid.GPUNICDistance}
+	case insideNode, slotByRate:
+		return []string{findingid.PCIeTransfers, findingid.PCIeIOMMU, findingid.NUMA}
+	case receivingSide:
+		return []string{findingid.PCIeTransfers, findingid.NUMA}
+	case ncclOrFabric, noNVLink:
+		return []string{findingid.NCCLConf}
+	}
+	return nil
+}
+
 // These match a measured rate to a cause, and are our choice. Package straggler decides whether it is slow.
 const (
 	// Shares of the healthy rate that half and a quarter of the lanes carry, with headers and noise.
@@ -142,7 +157,7 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 	case d.culprit.Unsteady != nil:
 		return unsteadyPort, high, errors
 	case d.isFastInHostMemory():
-		return gpuDirectPath, high, d.find(findingid.GPUDirect, findingid.PCIeACS, findingid.PCIeIOMMU, findingid.GPUNICDistance)
+		return gpuDirectPath, high, d.find(gpuDirectPath.suspects()...)
 	case d.isSlowAlone():
 		return d.causeInNode()
 	case slot != nil && !d.isFastAlone():

@@ -7,6 +7,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
 
@@ -74,6 +75,29 @@ func (in *Input) gpuMemoryFindings() (out []record.Finding) {
 			Want: "RDMA to and from GPU memory", Remedy: gpuDirectRemedy(in.index().peerSettings[node])})
 	}
 	return out
+}
+
+// stagedFindings returns a warning for each node on which NCCL has not used GPUDirect RDMA.
+func (in *Input) stagedFindings() (out []record.Finding) {
+	for _, node := range in.Nodes {
+		if in.StagedOnNCCL[node] {
+			out = append(out, record.Finding{ID: findingid.NCCLGDR, Verdict: record.Warn, Node: node, Subject: "GPUDirect RDMA on NCCL",
+				Got: nccllog.StagedChannels, Want: "enabled", Remedy: nccllog.StagedRemedy})
+		}
+	}
+	return out
+}
+
+// stagedLink is the cause of a slow test on NCCL, if a node of it lacks GPUDirect RDMA.
+func stagedLink() *wrongLink {
+	return &wrongLink{used: "host memory", wanted: "GPUDirect RDMA", remedy: nccllog.StagedRemedy}
+}
+
+// isSlowWithoutGPUDirect reports whether p is a node that is slow with others on NCCL, and has not used GPUDirect RDMA.
+func (in *Input) isSlowWithoutGPUDirect(p *problem) bool {
+	f := &p.finding
+	isOnNCCL := f.ID == findingid.NCCL || f.ID == findingid.Limit && f.Measured.Network
+	return isOnNCCL && hasValue(f.Measured) && in.StagedOnNCCL[f.Node] && !in.hasSlowLinks()
 }
 
 // pairsWithoutGPUFaults returns the report of the pair tests. If ports that could not use GPU memory made most pairs

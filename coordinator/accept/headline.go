@@ -37,13 +37,17 @@ func (r *Report) summary() string {
 	if len(failed) > 0 {
 		clauses = append(clauses, formatShare(failed, total, "node", "failed"))
 	}
+	link := r.slowLink()
+	if link != nil && len(failed)+len(notPassed)+len(busy) > 0 { // otherwise see clusterClause
+		clauses = append(clauses, textfmt.OneLine("the network failed: "+link.Subject))
+	}
 	if len(notPassed) > 0 {
 		clauses = append(clauses, formatShare(notPassed, total, "node", "did not pass"))
 	}
 	if len(busy) > 0 {
 		clauses = append(clauses, formatUnverified(busy, total, "node")+": other processes used the GPUs")
 	}
-	if isMost(len(notPassed), total) && len(failed) == 0 {
+	if isMost(len(notPassed), total) && len(failed) == 0 && link == nil {
 		clauses = append(clauses, "suspect what they have in common")
 	}
 	if shared := r.sharedClauses(); shared != nil {
@@ -68,6 +72,16 @@ func (r *Report) summary() string {
 		clauses = append(clauses, r.Coverage.String())
 	}
 	return strings.Join(clauses, "; ")
+}
+
+// slowLink returns the first failure of the pair tests that belongs to no node, or nil.
+func (r *Report) slowLink() *record.Finding {
+	for _, id := range []string{findingid.Pairs, findingid.NCCL} {
+		if i := slices.IndexFunc(r.Set, func(f record.Finding) bool { return f.ID == id && failsFabric(f) && len(f.Nodes) == 0 }); i >= 0 {
+			return &r.Set[i]
+		}
+	}
+	return nil
 }
 
 // clusterClause words a failure that belongs to no node.

@@ -33,6 +33,8 @@ type Input struct {
 
 	Network NetworkTest // of the nodes that share an NVLink domain
 	RDMAOff RDMAOff
+	// StagedOnNCCL holds the nodes on which NCCL should use GPUDirect RDMA, and has logged that it does not.
+	StagedOnNCCL map[string]bool
 
 	Cables      []record.Cable      // the far ends of the nodes' ports, as far as they are known
 	Leaves      map[string]string   // by node, as far as they are known
@@ -200,7 +202,8 @@ func (in *Input) judge() *Report {
 
 // testFindings returns the findings of the measurements, except those of limits, of measured devices and of pairFindings.
 func (in *Input) testFindings() []record.Finding {
-	return slices.Concat(in.untestedDevices(), in.peerFindings(), in.gpuMemoryFindings(), in.validationFindings(), in.networkFindings())
+	return slices.Concat(in.untestedDevices(), in.peerFindings(), in.gpuMemoryFindings(), in.stagedFindings(), in.validationFindings(),
+		in.networkFindings())
 }
 
 // pairFindings returns the findings of the pair tests, if they ran.

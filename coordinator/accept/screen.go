@@ -147,7 +147,7 @@ func (s *screenBuilder) withReason(text, why string) string {
 func (s *screenBuilder) addCauses(causes []Cause) {
 	var major, minor []Cause
 	for _, c := range causes {
-		if c.isMinor() {
+		if c.isMinor() && !needsOwnEntry(&c, causes) {
 			minor = append(minor, c)
 		} else {
 			major = append(major, c)
@@ -176,6 +176,14 @@ func (s *screenBuilder) addCauses(causes []Cause) {
 	for _, c := range causes {
 		s.fixes[c.Remedy] = true
 	}
+}
+
+// needsOwnEntry reports whether a minor cause may have slowed a test, and no other cause has its fix.
+func needsOwnEntry(warning *Cause, causes []Cause) bool {
+	if slices.ContainsFunc(causes, func(c Cause) bool { return !c.isMinor() && c.Remedy == warning.Remedy }) {
+		return false
+	}
+	return warning.ID == findingid.NCCLGDR || slices.ContainsFunc(causes, func(c Cause) bool { return c.suspects(warning) })
 }
 
 // withOneFix leaves the fix that several causes have in common only to the last.

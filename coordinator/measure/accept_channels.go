@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
@@ -33,6 +34,8 @@ type ncclNetwork struct {
 	chosen    string // "IB", socketNetwork, or the name of a plugin
 	isUsed    bool   // it has had channels, and not on sockets
 	onSockets bool   // a finding says so
+
+	wasStaged, hasGPUDirect bool // in some test, its RDMA channels used host memory, or GPU memory
 
 	hasNVLinkPair, hasSplitPair bool // with some partner, it was in one NVLink domain, or in two
 }
@@ -114,13 +117,32 @@ func (a *acceptRun) noteNetworks(b *bench.Bench, r *record.Result) {
 			n.chosen = name
 		}
 		n.isUsed = n.isUsed || channels.RDMA
+		n.wasStaged, n.hasGPUDirect = n.wasStaged || ncclpath.HostOf(effective).IsStaged(), n.hasGPUDirect || channels.GPUDirect
 		if a.networks[host] = n; channels.Sockets {
 			onSockets = append(onSockets, host)
 		}
 	}
+	a.input.StagedOnNCCL = a.stagedHosts()
 	if len(onSockets) > 0 { // of an odd number of nodes, one sits out, and may never have a partner again
 		a.reportSockets(slices.Concat(onSockets, a.choseSockets(a.members)))
 	}
+}
+
+// stagedHosts returns the hosts on which NCCL has never used GPUDirect RDMA. That is normal for PCIe cards, if it holds for all.
+func (a *acceptRun) stagedHosts() map[string]bool {
+	staged, isExpected := map[string]bool{}, false
+	for _, t := range a.input.Topologies {
+		n := a.networks[t.Node]
+		if n.wasStaged && !n.hasGPUDirect {
+			staged[t.Node] = true
+		}
+		isModule := len(t.GPUs) > 0 && hardware.GPUOf(t.GPUs[0].Name).IsModule()
+		isExpected = isExpected || n.hasGPUDirect || staged[t.Node] && isModule
+	}
+	if !isExpected {
+		return nil
+	}
+	return staged
 }
 
 // reportSockets fails those of the hosts that have RDMA ports, once each.

@@ -342,7 +342,16 @@ func namesOf(names []string, nodes []int) []string {
 	return sliceutil.Map(nodes, func(n int) string { return names[n] })
 }
 
-func listNodes(names []string, of []int) string { return textfmt.List(namesOf(names, of), 4) }
+// maxHostlistLength bounds a list of nodes within a sentence, in bytes.
+const maxHostlistLength = 60
+
+// listNodes returns a host list, or the first few names if that is too long.
+func listNodes(names []string, of []int) string {
+	if list := textfmt.Hostlist(namesOf(names, of)); len(list) <= maxHostlistLength {
+		return list
+	}
+	return textfmt.List(namesOf(names, of), 4)
+}
 
 // downgrade makes c inconclusive, for the given reason.
 func (c *Culprit) downgrade(why string) {

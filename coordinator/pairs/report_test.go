@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 // The subject is what a finding blames; the remedy must send its reader to that part.
@@ -38,7 +39,10 @@ func TestSubjectAndRemedyOfEachPart(t *testing.T) {
 		}
 	}
 	names := strings.Split("abcdefg", "")
-	expectByRule(t, "four nodes are listed", "g, b, c, d and 2 more", listNodes(names, []int{6, 1, 2, 3, 4, 5}))
+	expectByRule(t, "a few nodes are listed", "g, b, c, d, e, f", listNodes(names, []int{6, 1, 2, 3, 4, 5}))
+	long := sliceutil.Map(names, func(name string) string { return "compute-node-" + name })
+	expectByRule(t, "a long list is cut", "compute-node-g, compute-node-b, compute-node-c, compute-node-d and 2 more",
+		listNodes(long, []int{6, 1, 2, 3, 4, 5}))
 }
 
 // The values are the node, the device, the numbers reached and expected, and the evidence.

@@ -35,6 +35,9 @@ func (h *Host) Add(c Channel, provider string) {
 	h.staged = h.staged || c.IsStaged() && !c.Shared && !c.Network.isOnSockets(provider)
 }
 
+// IsStaged reports whether the host's RDMA channels copy through host memory, and none uses GPUDirect.
+func (h Host) IsStaged() bool { return h.staged && !h.path.GPUDirect }
+
 // Differences returns entries for a record's Effective map, which name the hosts that took a slower path than others. Both
 // paths must be in the log: a host that logged nothing does not differ.
 func Differences(hosts map[string]Host) map[string]string {
