@@ -21,6 +21,8 @@ import (
 type caseFlags struct {
 	sizeFlags
 	ncclTestsFlags
+	as                        program
+	emptyRows                 bool // see bench.Request.EmptyRows
 	inPlace, split            string
 	splitRule                 record.SplitRule // set by resolveSplit
 	ops, algos, scopes, rails []string
@@ -32,6 +34,7 @@ type caseFlags struct {
 
 // addCaseFlags registers the flags. Those whose default differs between commands take it from f.
 func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
+	f.addAsFlag(fl)
 	f.addNCCLTestsFlags(fl)
 	fl.StringSliceVar(&f.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
 	fl.StringSliceVar(&f.ops, "op", f.ops, "operations: "+joinNames(collectives.Ops()))
@@ -40,7 +43,7 @@ func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
 		"intra: within a node; cross: between nodes, one rank of each per group; global: all ranks")
 	fl.StringVar(&f.split, "split", "", "cut scope global into groups by a `rule` such as \"AND 0x7\" or \"DIV 8\" "+
 		"(default: "+splitMaskVariable+" or "+splitVariable+")")
-	fl.StringVar(&f.inPlace, "inplace", "", "out, in or both (default out; both for --format nccl)")
+	fl.StringVar(&f.inPlace, "inplace", "", "out, in or both (default out; both for --as and --format nccl)")
 	fl.DurationVar(&f.time, "time", f.time,
 		"time per size if -n is 0; extended up to 4 times while the median is uncertain by more than 10 %")
 	fl.BoolVar(&f.noRotate, "no-rotate", false, "reuse the same buffers in every iteration, so that they can stay in the caches")

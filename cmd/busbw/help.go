@@ -52,10 +52,10 @@ With --engine nccl, the NCCL library reads its variables itself.
 // commonFlags returns the flags that the help of a command lists first, in their order. Commands with few flags have none.
 func commonFlags(cmd *cobra.Command) []string {
 	return strings.Fields(map[string]string{
-		"busbw run": "ssh join secret-file nodes op minbytes maxbytes stepfactor ngpus engine profile scope " +
+		"busbw run": "ssh join secret-file nodes op minbytes maxbytes stepfactor as ngpus engine profile scope " +
 			"algo sizes nodelist local format output",
 		"busbw accept": "ssh sudo join secret-file nodes profile network only expect soak output",
-		"busbw sweep":  "ssh join secret-file nodes ngpus engine env op split scope minbytes maxbytes sizes budget format output resume",
+		"busbw sweep":  "ssh join secret-file nodes ngpus engine as env op split scope minbytes maxbytes sizes budget format output resume",
 		"busbw pairs":  "ssh join secret-file nodes from profile network min only format",
 		"busbw check":  "ssh sudo join secret-file from profile network all format",
 		"busbw link":   "ssh join secret-file test bytes all ib-dev use_cuda min format",

@@ -103,6 +103,7 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 		fmt.Fprintf(errs, "busbw: note: %s are not shown in %s; html, md, table and detail show them\n",
 			textfmt.Count(len(around.Findings)+len(logged), "finding"), format)
 	}
+	noteDifferences(errs, format, all)
 	if format == fmtutil.NCCLFormat && render.LacksHalf(all) {
 		fmt.Fprintln(errs, "busbw: note: N/A marks sizes that were measured only in place or only out of place; "+
 			"programs that parse the text of nccl-tests expect both (busbw run --inplace both)")

@@ -43,12 +43,12 @@ func (f *runFlags) newCommand() *cobra.Command {
 		Short: "Measure collectives and compare them with the hardware limits",
 		Long:  runDescription(),
 		Example: `  busbw run --profile hgx-h100-ndr                       # is this node normal?
-  busbw run -g 8 --engine nccl -e 8G                     # this node's 8 GPUs, on NCCL
+  busbw run --as all_reduce_perf -b 8 -e 8G -f 2         # nccl-tests' table, on this node's GPUs
   busbw run                                              # a trial: up to 4 ranks on this machine
   salloc -N 2 --exclusive --mem=0 --gpus-per-node=8 \
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
-  busbw run --ssh 'gpu-[01-16]' --engine nccl --nodes 1,2,4,8,16 -e 4G
+  busbw run --ssh 'gpu-[01-16]' --as alltoall_perf --nodes 1,2,4,8,16 -b 1M -e 4G -f 4
   busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h`,
 		Args: noArgs,
 		RunE: f.run,
@@ -91,6 +91,9 @@ Operation names ignore case, "_" and "-": AllReduce, all-reduce.
 Ranks of one node use shared memory. Nodes use RDMA if all have an active RDMA port, otherwise TCP;
 the run's header shows which, and why. On this machine, the nodes are processes on loopback.
 
+--as PROGRAM gives the defaults, the timing and the table of a program of nccl-tests, whose name is
+an operation followed by _perf. Without it, busbw waits after each collective, and shows medians.
+
 If no limit of --profile would apply, its limits choose what the flags leave open.
 
 NCCL variables such as NCCL_ALGO and NCCL_IB_HCA apply: see busbw help nccl-variables.
@@ -103,6 +106,9 @@ got slower or failed.`
 // resolve completes the flags from the environment, validates them and builds the request.
 func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	if err := f.cluster.resolve(fl); err != nil {
+		return err
+	}
+	if err := f.applyAs(fl); err != nil {
 		return err
 	}
 	if err := f.resolveNCCLTests(fl, &f.placeFlags, errs); err != nil {

@@ -36,9 +36,13 @@ func (f *runFlags) applyOutputFlags(fl *pflag.FlagSet) error {
 	default:
 		f.Launches = f.cycles
 	}
-	if f.format == fmtutil.NCCLFormat || f.jsonFile != "" {
-		f.inPlace = cmp.Or(f.inPlace, "both")
+	if f.as.isSet() && len(f.Counts) <= 1 && !fl.Changed("format") && !fl.Changed("json") {
+		f.format = fmtutil.NCCLFormat
 	}
+	if f.format == fmtutil.NCCLFormat || f.jsonFile != "" {
+		f.inPlace, f.emptyRows = cmp.Or(f.inPlace, "both"), true
+	}
+	f.emptyRows = f.emptyRows || f.as.isSet()
 	if f.format == fmtutil.TableFormat && (f.perIter || f.timestamps != 0 || f.cpuTime != 0 || f.cycles != 1) {
 		f.format = fmtutil.DetailFormat // it has their columns, and a line for each launch
 	}
@@ -61,6 +65,16 @@ func (f *runFlags) writeNCCLText(out, errs io.Writer, results []record.Result) e
 			"select one test, as with --op all_reduce --scope global\n", n)
 	}
 	return render.WriteNCCLTests(out, results, f.outputOptions())
+}
+
+// noteDifferences says how results differ from those of nccl-tests, if their format has no header for that.
+func noteDifferences(errs io.Writer, format string, results []record.Result) {
+	if render.HasHeader(format) {
+		return
+	}
+	for _, text := range render.NCCLTestsDifferences(results) {
+		fmt.Fprintf(errs, "busbw: note: %s\n", text)
+	}
 }
 
 // jsonSuffix is the only type of file that nccl-tests' -J writes.

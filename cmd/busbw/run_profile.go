@@ -28,7 +28,9 @@ func (f *runFlags) freedom(fl *pflag.FlagSet) *measure.Freedom {
 	if f.profile.name == "" || f.MinGBps > 0 {
 		return nil
 	}
-	given := func(names ...string) bool { return slices.ContainsFunc(names, fl.Changed) }
+	given := func(names ...string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return f.isChosen(fl, name) })
+	}
 	namesShape := given("local") && !f.cluster.onlyTask
 	free := &measure.Freedom{
 		Profile: f.loadedProfile, OneMachine: f.cluster.isLocal(),

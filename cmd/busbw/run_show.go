@@ -96,6 +96,7 @@ func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, v *verdict.Ve
 	if err != nil {
 		return err
 	}
+	noteDifferences(errs, f.format, got.Results)
 	if got.Stored.Records > 0 {
 		terminal.Notice(errs, got.Stored.String())
 	}

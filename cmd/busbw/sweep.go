@@ -25,6 +25,7 @@ type sweepFlags struct {
 	measure.SweepOptions
 	env, files     []string
 	axes           [3]settings.Axis // --library, --register and --graphs
+	engine         string           // of a new sweep, unless its matrix names one
 	matrix, margin string
 	format, resume string
 }
@@ -67,6 +68,7 @@ A --matrix file is YAML (see docs/reference/sweep.md):
 Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified, or the baseline always
 fails and a variant cures that.`,
 		Example: `  busbw sweep --engine nccl --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree,NVLSTree
+  busbw sweep --as all_reduce_perf -b 8 -e 1M -f 2 --env NCCL_PROTO=LL,LL128  # queued, as in a job
   busbw sweep --engine nccl -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
   busbw sweep --engine nccl -g 8 --library /opt/nccl-2.30/lib    # against the installed NCCL
   busbw sweep --engine nccl -g 8 --matrix settings.yaml --op all_reduce,broadcast --launches 10
@@ -89,7 +91,7 @@ fails and a variant cures that.`,
 	}
 	fl.StringVar(&f.matrix, "matrix", "", "YAML file that defines the variants")
 	fl.StringArrayVar(&f.files, "file", nil, "NAME=FILE: a named variant, from a file of NAME=VALUE or -x NAME=VALUE lines")
-	fl.StringVar(&f.Manifest.Engine, "engine", record.NativeEngine, "one of "+strings.Join(settings.Engines(), ", "))
+	fl.StringVar(&f.engine, "engine", record.NativeEngine, "one of "+strings.Join(settings.Engines(), ", "))
 	setValues(fl, "engine", settings.Engines())
 	fl.IntVar(&f.Manifest.Launches, "launches", 0, "launches per variant (0: enough for significance, at least 6)")
 	fl.IntVar(&f.Manifest.AALaunches, "aa", 6, "initial launches of the baseline, to measure noise (0: none)")
@@ -99,7 +101,7 @@ fails and a variant cures that.`,
 	f.addCaseFlags(fl)
 	fl.Lookup("maxbytes").Usage += "; with --engine nccl, the default is " + ncclMaxBytes
 	fl.Lookup("stepfactor").Usage = "size multiplier; 1 uses -i instead; with --engine nccl, the default is " + ncclStepFactor
-	fl.Lookup("inplace").Usage = "out, in or both (default out)" // a sweep has no --format nccl
+	fl.Lookup("inplace").Usage = "out, in or both (default out; both for --as)" // a sweep has no --format nccl
 	f.addNodeFlags(cmd, trialShape)
 	fl.Lookup("local").Usage += localOnNCCL
 	f.addWaitFlags(fl)
@@ -118,6 +120,9 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 		}
 	}
 	if err := cmp.Or(f.cluster.resolve(cmd.Flags()), checkFormat(f.format, sweepFormats())); err != nil {
+		return err
+	}
+	if err := f.applyAs(cmd.Flags()); err != nil {
 		return err
 	}
 	if err := f.resolveNCCLTests(cmd.Flags(), cmd.ErrOrStderr()); err != nil {

@@ -43,7 +43,7 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	// Set as flags, the sizes are stored, and sweeps that were stored without them resume with their own.
 	if matrix.Engine == record.NCCLEngine && !fl.Changed("sizes") && !fl.Changed("stepbytes") {
 		for name, value := range map[string]string{"maxbytes": ncclMaxBytes, "stepfactor": ncclStepFactor} {
-			if fl.Changed(name) {
+			if f.isChosen(fl, name) {
 				continue
 			}
 			if err := fl.Set(name, value); err != nil {
@@ -81,7 +81,7 @@ func (f *sweepFlags) buildRequests(fl *pflag.FlagSet) error {
 	f.engines, f.Requests = []string{m.Engine}, nil
 	named := slices.ContainsFunc(f.algos, func(a string) bool { return a != record.AutoAlgorithm })
 	// A graph holds all iterations, so nothing can wait between them. The other variants must be timed alike.
-	pipelined := m.Engine == record.NCCLEngine && !fl.Changed("blocking") &&
+	pipelined := m.Engine == record.NCCLEngine && !f.isChosen(fl, "blocking") &&
 		slices.ContainsFunc(m.Variants, func(v settings.Variant) bool { return v.Settings[settings.GraphsName] != "" })
 	if pipelined {
 		f.Notes = append(f.Notes, "all variants are timed with -z 0, which CUDA graphs need")
@@ -150,7 +150,7 @@ func applyVariant(req *bench.Request, v settings.Variant) {
 
 // settings returns the matrix that --matrix, --env and --file describe.
 func (f *sweepFlags) settings() (m *settings.Matrix, err error) {
-	m = &settings.Matrix{Engine: f.Manifest.Engine}
+	m = &settings.Matrix{Engine: f.engine}
 	if f.matrix != "" {
 		file, err := os.Open(f.matrix)
 		if err != nil {

@@ -27,6 +27,7 @@ type Case struct {
 	redop        reduce.Op
 	bytes        int64 // as requested; count has the actual size
 	count        int64
+	mayBeEmpty   bool // see Request.EmptyRows
 	inPlace      bool
 	groups       [][]int
 	customGroups bool          // groups is explicit rather than derived from the scope
@@ -159,7 +160,7 @@ func (r *Request) HasPeers(nodes []launch.Node) bool {
 
 // firstCase returns a case of an operation that still lacks its algorithm and size.
 func (r *Request) firstCase(g grouping, op collectives.Op, nodes []launch.Node) Case {
-	c := Case{scope: g.scope, op: op, dtype: r.Dtype, redop: r.Redop, groups: g.groups}
+	c := Case{scope: g.scope, op: op, dtype: r.Dtype, redop: r.Redop, groups: g.groups, mayBeEmpty: r.EmptyRows}
 	c.split, c.customGroups, c.unlike, c.offRail = g.split, g.split != nil, g.unlike, g.offRail
 	c.params = collectives.Params{Ranks: len(g.groups[0]), Root: r.Root, Channels: r.env().MinCTAs}
 	c.params.Nodes = nodesOf(g.groups[0], nodes)
@@ -249,8 +250,8 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 		for _, bytes := range r.Sizes {
 			c := like
 			c.algo, c.auto, c.candidates, c.bytes = algo, name == record.AutoAlgorithm, fit, bytes
-			c.count = elementCount(op, bytes, int64(c.dtype.Size()), int64(n))
-			if c.count == 0 && bytes > 0 {
+			c.count = c.countFor(n)
+			if c.count == 0 && bytes > 0 && !c.mayBeEmpty {
 				notes = append(notes,
 					fmt.Sprintf("%s of %d B is skipped: %d ranks need at least %d B", op, bytes, n, minBytes(op, c.dtype, n)))
 				continue
@@ -288,6 +289,17 @@ func defaultAlgorithm(op collectives.Op, p collectives.Params, size int64, local
 	return allowed[0]
 }
 
+// blockAlignment is the number of bytes to which the block of a rank is rounded down.
+const blockAlignment = 16
+
+// countFor returns the elements of the case in a group of so many ranks. nccl-tests leaves nothing of a block below blockAlignment.
+func (c Case) countFor(ranks int) int64 {
+	if c.mayBeEmpty && c.op.Blocked() && c.bytes/int64(ranks) < blockAlignment {
+		return 0
+	}
+	return elementCount(c.op, c.bytes, int64(c.dtype.Size()), int64(ranks))
+}
+
 // elementCount converts a size in bytes to elements. Operations with one block per rank round each block down to a
 // multiple of 16 bytes, as nccl-tests has done since 2.13.12.
 func elementCount(op collectives.Op, bytes, elem, n int64) int64 {
@@ -295,8 +307,8 @@ func elementCount(op collectives.Op, bytes, elem, n int64) int64 {
 		return bytes / elem
 	}
 	block := bytes / n
-	if block >= 16 {
-		block -= block % 16
+	if block >= blockAlignment {
+		block -= block % blockAlignment
 	}
 	return block / elem * n
 }

@@ -49,6 +49,8 @@ type Request struct {
 	Unalign            int               // -u: offset of the buffers, in elements
 	NullStream         bool              // -y: use CUDA's default stream
 	Average            string            // -a: a value of Result.Average
+	TimesEach          bool              // -I, -J: time each iteration, even if only their mean is shown
+	EmptyRows          bool              // measure the sizes that nccl-tests rounds down to 0 as it does, and skip none
 	CPUTime            bool              // -C: also measure the time to queue a collective
 	Rotate             bool              // rotate through a larger region, so that buffers do not stay in the caches
 	Huge               bool              // request transparent huge pages

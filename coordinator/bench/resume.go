@@ -70,6 +70,12 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 // GPU after every collective, its -z 0 goes on as -z 2.
 func (r *Request) AdoptRelease(kept []record.Result) {
 	r.AdoptLayout(kept)
+	for i := range kept { // until 0.12, each iteration was timed and no row was empty
+		r.EmptyRows = kept[i].EmptyRows
+		if queuesForMean(&kept[i]) {
+			r.TimesEach = !kept[i].EndsOnly
+		}
+	}
 	if slices.ContainsFunc(kept, func(k record.Result) bool { return k.Memory == record.MemoryHost }) {
 		r.NamesGPUs = false // until 0.9, -g fell back to host memory
 	}

@@ -1,13 +1,16 @@
 package bench
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"busbw/collectives"
+	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 )
 
 func TestResumable(t *testing.T) {
@@ -128,6 +131,31 @@ func TestResumesEarlierTiming(t *testing.T) {
 		next := (&Bench{Nodes: nodes, req: r, gpu: c.gpu}).NewResult(cases[1])
 		if c.resumes && (next.Mode != kept[0].Mode || next.GPUWait != kept[0].GPUWait) {
 			t.Errorf("%+v: %s with a wait per %q goes on as %s, %q", c, kept[0].Mode, kept[0].GPUWait, next.Mode, next.GPUWait)
+		}
+	}
+}
+
+// A run goes on with the timing and the rows that it began with. Release 0.12 timed each iteration, and had no empty rows.
+func TestResumeKeepsTimingAndRows(t *testing.T) {
+	nodes := []launch.Node{{Host: "a", Ranks: 2}}
+	request := func(timesEach, emptyRows bool) *Request {
+		return &Request{Ops: []collectives.Op{collectives.AllGather}, Algorithms: []string{"auto"}, Scopes: []string{"global"},
+			Sizes: []int64{4, 16, 64}, InPlace: []bool{false}, Mode: record.Pipelined, Aggregate: 1, Average: record.AverageMean,
+			Dtype: reduce.Float, Engines: []string{record.NCCLEngine}, TimesEach: timesEach, EmptyRows: emptyRows}
+	}
+	for isOld, sizes := range map[bool][]int64{true: {16, 64}, false: {0, 0, 64}} {
+		kept := request(isOld, !isOld).Preview(nodes, true)[:1]
+		resumed := request(!isOld, isOld)
+		if err := resumed.CheckSameSetup(kept, nodes); err != nil {
+			t.Fatal(err)
+		}
+		all := resumed.Preview(nodes, true)
+		got := sliceutil.Map(all, func(r record.Result) int64 { return r.Bytes })
+		if !slices.Equal(got, sizes) || all[1].EndsOnly == isOld || launch.ResultKey(all[0]) != launch.ResultKey(kept[0]) {
+			t.Errorf("of 0.12: %t: sizes %v, want %v; ends only %t", isOld, got, sizes, all[1].EndsOnly)
+		}
+		if launch.ResultKey(all[0]) == launch.ResultKey(all[1]) {
+			t.Errorf("of 0.12: %t: two sizes have one key", isOld)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func (c Case) smallerCases() (cases []Case) {
 	for _, nodes := range c.smaller {
 		own := c
 		own.params.Ranks, own.params.Nodes, own.smaller = len(nodes), nodes, nil
-		own.count = elementCount(c.op, c.bytes, int64(c.dtype.Size()), int64(len(nodes)))
+		own.count = c.countFor(len(nodes))
 		cases = append(cases, own)
 	}
 	return cases

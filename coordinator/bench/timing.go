@@ -20,10 +20,11 @@ func (b *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error 
 	if err != nil {
 		return err
 	}
-	if res.Memory != record.MemoryHost {
-		if _, err := ask[struct{}](ctx, b, launch.KindMark, func(int) any { return struct{}{} }, commandGrace); err != nil {
-			return err
-		}
+	if res.EndsOnly {
+		return b.timeEnds(ctx, c, last, res)
+	}
+	if err := b.markCounters(ctx, res); err != nil {
+		return err
 	}
 	ranks := make([][]float64, launch.Ranks(b.Nodes)) // each rank's median of each batch
 	totals := make([]float64, len(ranks))             // each rank's seconds
@@ -81,6 +82,15 @@ func (b *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error 
 	return nil
 }
 
+// markCounters makes the counters of the GPUs count from now.
+func (b *Bench) markCounters(ctx context.Context, res *record.Result) error {
+	if res.Memory == record.MemoryHost {
+		return nil
+	}
+	_, err := ask[struct{}](ctx, b, launch.KindMark, func(int) any { return struct{}{} }, commandGrace)
+	return err
+}
+
 // defaultCaptured is the number of iterations in the graph of -G without -n: nccl-tests' default for -n.
 const defaultCaptured = 20
 
@@ -94,6 +104,7 @@ func (r *Request) capturedIterations() int {
 
 // describeTiming records how a case's iterations are separated.
 func (b *Bench) describeTiming(res *record.Result) {
+	res.EndsOnly = queuesForMean(res) && !b.req.TimesEach
 	switch {
 	case !b.gpu && res.Mode == record.Blocking: // in host memory, every collective is complete when it returns
 		res.Mode = record.Pipelined
@@ -106,8 +117,11 @@ func (b *Bench) describeTiming(res *record.Result) {
 	}
 }
 
-// timingNotes returns notes on the options of nccl-tests that a case cannot follow exactly.
+// timingNotes says where a case does less than its size or its options of nccl-tests suggest.
 func (b *Bench) timingNotes(c Case) (notes []string) {
+	if c.count == 0 && c.bytes > 0 {
+		notes = append(notes, "no data is moved: as in nccl-tests, the size is rounded down to 0")
+	}
 	switch {
 	case b.req.GraphLaunches == 0 || c.nccl:
 	case b.gpu:
@@ -135,11 +149,16 @@ const (
 	overtime = 4
 )
 
+// iterationsInTime returns the number of iterations of so many seconds that --time asks for.
+func (b *Bench) iterationsInTime(seconds float64) int {
+	return min(max(int(b.req.Time.Seconds()/max(seconds, 1e-9)), minIterations), maxIterations)
+}
+
 // nextBatchSize returns the number of iterations to run next, or 0 to stop. done iterations have taken spent
 // seconds; typical and mean are seconds per iteration. It is recomputed after each batch, because the warm-up's
 // estimate can be far off on a busy machine.
 func (b *Bench) nextBatchSize(done int, spent, typical, mean float64, scatters bool) int {
-	want := min(max(int(b.req.Time.Seconds()/max(typical, 1e-9)), minIterations), maxIterations)
+	want := b.iterationsInTime(typical)
 	left := int((overtime*b.req.Time.Seconds() - spent) / max(mean, 1e-9))
 	switch {
 	case done < max(minIterations, want/4*3):
@@ -206,7 +225,7 @@ func medianInterval(sample []float64) [2]float64 {
 
 // batchTimes is a batch with the replies of all nodes merged.
 type batchTimes struct {
-	seconds      []float64     // per iteration: the time of the slowest rank, or as Request.Average says
+	seconds      []float64     // per sample: the time of the slowest rank, or as Request.Average says
 	perIteration float64       // collectives per iteration, times the number of turns
 	median       float64       // seconds per whole iteration
 	mean         float64       // seconds per whole iteration
@@ -223,9 +242,20 @@ type batchTimes struct {
 func (m batchTimes) maxBatch() int { return max(1, int(2/max(m.mean, 1e-9))) }
 
 // runBatch runs iterations that take about per seconds each. timed is false for the warm-up.
-func (b *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool) (m batchTimes, err error) {
-	body := launch.BatchBody{Iterations: iters, Mode: b.req.Mode, Aggregate: b.req.Aggregate, Starts: timed,
-		Replay: timed && b.req.GraphLaunches > 0, Average: b.req.Average, WaitEach: b.req.WaitEach}
+func (b *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool) (batchTimes, error) {
+	body := b.batchBody(iters)
+	body.Starts, body.Replay = timed, timed && b.req.GraphLaunches > 0
+	return b.runBody(ctx, body, per)
+}
+
+// batchBody returns the command for a batch of the warm-up.
+func (b *Bench) batchBody(iters int) launch.BatchBody {
+	return launch.BatchBody{Iterations: iters, Mode: b.req.Mode, Aggregate: b.req.Aggregate, Average: b.req.Average, WaitEach: b.req.WaitEach}
+}
+
+// runBody runs a batch whose iterations take about per seconds each, and merges the replies.
+func (b *Bench) runBody(ctx context.Context, body launch.BatchBody, per float64) (m batchTimes, err error) {
+	samples := body.Samples()
 	timeout := b.req.Timeout
 	if timeout == 0 {
 		timeout = -commandGrace - time.Duration(20*per*float64(time.Second)) // negative: counted from the last progress of any rank
@@ -234,12 +264,12 @@ func (b *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool
 	if err != nil {
 		return m, err
 	}
-	all := launch.BatchReply{Seconds: make([]float64, iters)}
+	all := launch.BatchReply{Seconds: make([]float64, samples)}
 	m.seconds, m.agreed = all.Seconds, true
 	for i, r := range replies {
-		if len(r.Seconds) != iters || len(r.RankP50) != b.Nodes[i].Ranks {
+		if len(r.Seconds) != samples || len(r.RankP50) != b.Nodes[i].Ranks {
 			return m, fmt.Errorf("node %s replied with %d samples of %d ranks, expected %d of %d",
-				b.Nodes[i].Host, len(r.Seconds), len(r.RankP50), iters, b.Nodes[i].Ranks)
+				b.Nodes[i].Host, len(r.Seconds), len(r.RankP50), samples, b.Nodes[i].Ranks)
 		}
 		if body.Average == "" {
 			r.Ranks = 1 // the maximum needs no weights
@@ -264,7 +294,7 @@ func (b *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool
 	}
 	m.median = stats.Median(m.seconds) * m.perIteration
 	for _, t := range m.seconds {
-		m.mean += t * m.perIteration / float64(iters)
+		m.mean += t * m.perIteration / float64(samples)
 	}
 	return m, nil
 }

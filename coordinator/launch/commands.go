@@ -209,12 +209,24 @@ type BatchBody struct {
 	Starts     bool   `json:"starts"` // synchronize clocks, then report when iterations began
 	// Replay makes each iteration a launch of the graph of CaseBody.Captured iterations.
 	Replay bool `json:"replay,omitempty"`
+	// EndsOnly times the queued iterations together, on NCCL. The reply has one sample, their mean.
+	EndsOnly bool `json:"ends_only,omitempty"`
+	// LeadIn, with EndsOnly, runs one untimed collective just before them.
+	LeadIn bool `json:"lead_in,omitempty"`
 	// WaitEach waits for the GPU after each collective, and makes BarrierTimed one barrier per iteration.
 	WaitEach bool `json:"wait_each,omitempty"`
 	// Average is how BatchReply.Seconds combines the ranks: a value of Result.Average.
 	Average string `json:"average,omitempty"`
 	// Skip makes the node reply at once, to leave the CPUs to other nodes of its machine.
 	Skip bool `json:"rest,omitempty"`
+}
+
+// Samples returns the number of times in the reply.
+func (b BatchBody) Samples() int {
+	if b.EndsOnly {
+		return 1
+	}
+	return b.Iterations
 }
 
 // Timing modes.
@@ -227,7 +239,7 @@ const (
 
 // BatchReply holds the times that the ranks of one node measured.
 type BatchReply struct {
-	Seconds []float64 `json:"seconds"`  // per iteration: the time of one collective on the slowest local rank, or by Average
+	Seconds []float64 `json:"seconds"`  // per sample: the time of one collective on the slowest local rank, or by Average
 	RankP50 []float64 `json:"rank_p50"` // per local rank; 0 for a rank that is in no group
 	// RankMean is the mean time of each local rank, which includes its stalls.
 	RankMean []float64 `json:"rank_mean,omitempty"`

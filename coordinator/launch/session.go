@@ -447,6 +447,6 @@ func ResultKey(r record.Result) string {
 		root = *r.Root
 	}
 	return fmt.Sprintf("%d %s %s %s %s %t %s %s %d %d %d %d %t %s %d %s",
-		r.Launch, r.Memory, r.Scope, r.Op, r.Algorithm, r.Auto, r.Dtype, r.Redop, root, r.Ranks, r.Nodes, r.Bytes, r.InPlace,
+		r.Launch, r.Memory, r.Scope, r.Op, r.Algorithm, r.Auto, r.Dtype, r.Redop, root, r.Ranks, r.Nodes, r.RowBytes(), r.InPlace,
 		r.Mode, r.Aggregate, r.Variant())
 }

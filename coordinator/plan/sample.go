@@ -23,7 +23,7 @@ type sample struct {
 
 // Why a result is not fitted.
 const (
-	variantsSkipped = "results of a split, or measured with -G, -u, -y or -a"
+	variantsSkipped = "results of a split, or measured with -G, -u, -y, or an -a other than 1"
 	faultsSkipped   = "results that failed, have wrong data, are of a failed job, or are predictions"
 	emptySkipped    = "results of 0 B, of one rank or of unknown operations"
 )
@@ -42,7 +42,7 @@ func newSample(results []record.Result, engine string, ops []collectives.Op) *sa
 		case r.IsPrediction():
 			s.skip(faultsSkipped)
 		case engine == record.NCCLEngine && !isNCCLCollective(*r):
-		case r.Variant() != "":
+		case !r.IsPlain():
 			s.skip(variantsSkipped)
 		default:
 			tables = append(tables, t)

@@ -127,3 +127,16 @@ func TestScopesAndAlgorithmsOfARunFeedOneFit(t *testing.T) {
 		t.Errorf("%d cells of %d results, and %d other tables", len(s.cells), len(results), len(s.others))
 	}
 }
+
+// Runs with --as give the plan that logs of the same times give.
+func TestRunsAsNCCLTestsServeLikeLogs(t *testing.T) {
+	logs := loggedSeries(rand.New(rand.NewPCG(1, 0)), "log", 80, 2, 4, 8)
+	runs := slices.Clone(logs)
+	for i := range runs {
+		r := &runs[i]
+		r.Stated, r.Source, r.Mode, r.Average, r.EndsOnly, r.Batch = nil, "busbw test", record.Pipelined, record.AverageMean, true, 20
+	}
+	if got, want := secondsOf(mustExtend(t, runs)), secondsOf(mustExtend(t, logs)); !slices.Equal(got, want) {
+		t.Errorf("%v, want %v", got, want)
+	}
+}

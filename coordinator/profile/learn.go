@@ -90,13 +90,13 @@ func minMargin(l Limit, results []record.Result) float64 {
 	return 0
 }
 
-// isLearnable reports whether a result is a valid collective, measured as an acceptance measures it.
+// isLearnable reports whether a result is a valid collective, measured as an acceptance or a plain run of nccl-tests measures it.
 func isLearnable(r *record.Result) bool {
 	_, err := collectives.ParseOp(r.Op)
 	isCollective := err == nil && slices.Contains([]string{record.IntraScope, record.CrossScope, record.GlobalScope}, r.Scope)
 	valid := len(r.Seconds) > 0 && r.Error == "" && !r.HasWrongData() && r.Source != ""
 	registeredBuffers := r.OnNCCL() && r.Engine != record.NCCLEngine
-	return isCollective && valid && !registeredBuffers && r.Variant() == ""
+	return isCollective && valid && !registeredBuffers && r.IsPlain()
 }
 
 // largestSizes returns the results of the largest size for each collective and its conditions, in a fixed order.

@@ -85,6 +85,8 @@ func TestWhichResultsGiveALimitOfTheirOwn(t *testing.T) {
 		{"no data", first, func(r *record.Result) { r.Op, r.Bytes = "all_gather", 0 }},
 		{"no source", first, func(r *record.Result) { r.Source = "" }},
 		{"registered buffers", first, func(r *record.Result) { r.Engine = record.NCCLLocal }},
+		{"the mean of nccl-tests, like a repetition", "all_reduce/device:75.1", func(r *record.Result) { r.Average = record.AverageMean }},
+		{"the fastest rank", first, func(r *record.Result) { r.Average = record.AverageMin }},
 		{"a variant", first, func(r *record.Result) { r.NullStream = true }},
 	} {
 		results := []record.Result{logRow("all_reduce", 2, 16, 1<<30, 100.3), logRow("all_reduce", 2, 16, 1<<30, 200.3)}

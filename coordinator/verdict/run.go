@@ -117,7 +117,7 @@ func (t Trial) explain(c *conclusion.Conclusion, got measure.Outcome) {
 		}
 		note := fmt.Sprintf("this run used %s of the machine's %d GPUs, and pretended that it is %d nodes", used, t.GPUs, t.Nodes)
 		if !hasObstacle {
-			note += fmt.Sprintf("; -g %d --engine nccl measures it as nccl-tests does", t.GPUs)
+			note += fmt.Sprintf("; -g %d --engine nccl measures it as one node", t.GPUs)
 		}
 		c.AddNote(note)
 	}

@@ -24,7 +24,7 @@ func advisePlan(c *conclusion.Conclusion, results []record.Result, files []strin
 	}
 	results = sliceutil.View(results, func(r record.Result) bool {
 		_, err := collectives.ParseOp(r.Op)
-		return err == nil && r.Variant() == "" && r.Ranks > 1 && r.Bytes > 0 // what a plan can fit
+		return err == nil && r.IsPlain() && r.Ranks > 1 && r.Bytes > 0 // what a plan can fit
 	})
 	if !slices.ContainsFunc(results, func(r record.Result) bool { return r.NodesPerGroup() > 1 }) {
 		return

@@ -42,7 +42,7 @@ func worstInversion(measurements []record.Measurement) (v inversion) {
 	for i := range measurements {
 		if m := &measurements[i]; m.OnNCCL() && m.Timed && m.Stats.Median > 0 && !m.HasWrongData() {
 			test := m.Result
-			test.Bytes, test.InPlace, test.Algorithm = 0, false, ""
+			test.Bytes, test.Asked, test.InPlace, test.Algorithm = 0, 0, false, ""
 			key := test.Key()
 			if series[key] == nil {
 				series[key] = map[int64][]*record.Measurement{}
@@ -85,6 +85,9 @@ func sweepAdvice(m, next *record.Measurement) (command, flags string) {
 	case err != nil: // a log need not name its operation
 	case op.Reduces(), op == collectives.AllGather, op == collectives.Broadcast:
 		flags += " --op " + textfmt.ShellQuote(op.String())
+		if m.Average != "" && m.Mode == record.Pipelined { // waiting after each collective could hide it
+			flags += " --as " + record.NCCLTestsProgram(op.String())
+		}
 	default: // NCCL_PROTO does not apply to sends and receives
 		return "", ""
 	}

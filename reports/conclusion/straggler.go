@@ -47,7 +47,10 @@ func findStraggler(results []record.Result, measurements []record.Measurement) (
 		return fmt.Sprintf("slow NIC or cable for local rank %d on one of the nodes: cross takes %s, for the other ranks %s (%s %s)", g,
 			textfmt.Time(groupTime(r, g)), textfmt.Time(peerTime(r, g)), textfmt.SanitizeCell(r.Op), r.SizeText()), true
 	}
-	if _, _, differ := nodes.all.slowest(); differ {
+	if _, r, differ := nodes.all.slowest(); differ {
+		if r.EndsOnly {
+			return "unknown: the intra times of the nodes differ, but in too few samples; measure again with --launches 3", false
+		}
 		return "unknown: the intra times of the nodes differ, but they are noisy; measure again with a longer --time", false
 	}
 	if len(nodes.all.results) > 0 {
@@ -99,11 +102,14 @@ func (e *evidence) add(r *record.Result, noisy bool) {
 	}
 }
 
+// minBatches is the number of results with a single sample whose median one interruption cannot decide.
+const minBatches = 3
+
 // slowest returns the slowest group of the steady results, if all results together also show it to be slow.
 // Otherwise a single steady result among many noisy ones would decide.
 func (e *evidence) slowest() (group int, r *record.Result, ok bool) {
 	group, r, ok = e.steady.slowest()
-	if !ok || !sameGroups(e.all.results[0], r) {
+	if !ok || !sameGroups(e.all.results[0], r) || r.EndsOnly && len(e.steady.results) < minBatches {
 		return 0, nil, false
 	}
 	_, slow := slowdown(e.all.ratios[group])

@@ -212,3 +212,21 @@ func TestAStragglerIsNamedAmongItsOwnNodes(t *testing.T) {
 		}
 	}
 }
+
+// One interruption can make a batch slow, so it takes three of them to flag a node.
+func TestBatchesFlagANodeOnlyTogether(t *testing.T) {
+	for _, c := range []struct {
+		seconds []float64 // of the second node, in each batch
+		found   bool
+	}{{[]float64{9}, false}, {[]float64{9, 2.01}, false}, {[]float64{9, 2.01, 2.01}, false}, {[]float64{3, 3, 3}, true}} {
+		var results []record.Result
+		for i, s := range c.seconds {
+			r := groupsTaking(record.IntraScope, 1<<i, 2, s)
+			r.Seconds, r.EndsOnly, r.Batch, r.Average, r.Warmup, r.Settled = r.Seconds[:1], true, 20, record.AverageMean, 1, false
+			results = append(results, r)
+		}
+		if text, found := findStraggler(results, record.Measurements(results)); found != c.found {
+			t.Errorf("%v: %t, %q", c.seconds, found, text)
+		}
+	}
+}

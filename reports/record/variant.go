@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
+	"busbw/reports/textfmt"
 )
 
 // Values of Result.Average: nccl-tests' -a 0 to 3. The time of such a result is the mean of its iterations.
@@ -19,6 +20,11 @@ const (
 
 // Averages returns the values of Result.Average, in the order of nccl-tests' -a.
 func Averages() []string { return []string{AverageRank0, AverageMean, AverageMin, AverageMax} }
+
+// NCCLTestsProgram returns the name of the program of nccl-tests that measures an operation.
+func NCCLTestsProgram(op string) string {
+	return strings.ReplaceAll(textfmt.SanitizeCell(op), " ", "_") + "_perf"
+}
 
 // Variant identifies the split and the options of nccl-tests that set r apart from a plain measurement:
 // "split MOD 8, -G 4". It returns "" if there are none. Results of different variants are different cases.

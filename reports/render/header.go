@@ -53,7 +53,7 @@ func countRun(run []record.Result) runCounts {
 			c.untimed++
 		default:
 			c.warmups = append(c.warmups, r.Warmup)
-			c.iterations = append(c.iterations, len(r.Seconds))
+			c.iterations = append(c.iterations, max(r.Batch, len(r.Seconds)))
 			if r.Settled {
 				c.settled++
 			}
@@ -212,9 +212,7 @@ type headerRow struct {
 // headerRows returns the engine, the memory, the nodes' variables, the scopes, and how to compare the run with
 // nccl-tests. Imports and predictions get only the scopes, and link tests only the variables.
 func headerRows(run []record.Result) []headerRow {
-	measured := sliceutil.Filter(sliceutil.Pointers(run), func(r *record.Result) bool {
-		return r.HasStandardScope() && (r.Engine == record.NativeEngine || r.OnNCCL()) && !r.IsImported() && !r.IsPrediction()
-	})
+	measured := ownCollectives(run)
 	var rows []headerRow
 	if len(measured) > 0 {
 		rows = []headerRow{{"engine", engineText(measured)}, {"memory", memoryText(measured)}}
@@ -227,6 +225,9 @@ func headerRows(run []record.Result) []headerRow {
 		return rows
 	}
 	rows = append(rows, headerRow{"compare", ncclTestsText(measured)})
+	if text := threadsDifference(measured); text != "" {
+		rows = append(rows, headerRow{"threads", text})
+	}
 	if slices.ContainsFunc(measured, bypassesNVLinkFabric) {
 		text := "the native engine measures the NICs between nodes, not the multi-node NVLink"
 		if !slices.ContainsFunc(measured, (*record.Result).OnNCCL) {
@@ -235,6 +236,13 @@ func headerRows(run []record.Result) []headerRow {
 		rows = append(rows, headerRow{"NVL72", text})
 	}
 	return rows
+}
+
+// ownCollectives returns the results of collectives that busbw has measured.
+func ownCollectives(run []record.Result) []*record.Result {
+	return sliceutil.Filter(sliceutil.Pointers(run), func(r *record.Result) bool {
+		return r.HasStandardScope() && (r.Engine == record.NativeEngine || r.OnNCCL()) && !r.IsImported() && !r.IsPrediction()
+	})
 }
 
 func engineText(results []*record.Result) string {
@@ -288,37 +296,6 @@ func firstEffective(results []*record.Result, key string) string {
 		}
 	}
 	return ""
-}
-
-// ncclTestsText names the scope that nccl-tests measures when it is started on the same nodes.
-func ncclTestsText(results []*record.Result) string {
-	if slices.ContainsFunc(results, func(r *record.Result) bool { return r.OneMachine && r.InGPU() }) {
-		return "these nodes are parts of one machine, so no scope corresponds to nccl-tests on it"
-	}
-	spanning := sliceutil.Filter(results, spansRun)
-	if len(spanning) == 0 {
-		return "add --scope global to compare this run with nccl-tests"
-	}
-	widest := slices.MaxFunc(spanning, func(a, b *record.Result) int { return record.ScopeOrder(a.Scope) - record.ScopeOrder(b.Scope) })
-	scope := "scope " + widest.Scope
-	switch {
-	case slices.ContainsFunc(spanning, (*record.Result).OnNCCL):
-		return scope + " on NCCL is what nccl-tests measures"
-	case slices.ContainsFunc(spanning, (*record.Result).InGPU):
-		return scope + " corresponds to the busbw of nccl-tests"
-	}
-	return "nccl-tests uses GPU memory, so its results differ from these"
-}
-
-// spansRun reports whether r's only group has all ranks of the run.
-func spansRun(r *record.Result) bool {
-	switch r.Scope {
-	case record.IntraScope:
-		return r.Nodes == 1
-	case record.CrossScope:
-		return r.Groups == 1
-	}
-	return r.Scope == record.GlobalScope
 }
 
 // bypassesNVLinkFabric reports whether r went over the network between GPUs of a type that NVLink connects

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/collectives"
+	"busbw/collectives/reduce"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -62,7 +63,7 @@ func scopeWidthOrder(scope string) int {
 // algorithm that was chosen per size, as NCCL does.
 func testKey(m *record.Measurement) string {
 	r := m.Result
-	r.Bytes, r.InPlace, r.Algorithm = 0, false, m.RequestedAlgorithm()
+	r.Bytes, r.Asked, r.InPlace, r.Algorithm = 0, 0, false, m.RequestedAlgorithm()
 	r.Dtype, r.Redop, r.Root = "", "", nil
 	return r.Key()
 }
@@ -74,18 +75,16 @@ func (t NCCLTest) Name() string {
 }
 
 // title returns the name of the program of nccl-tests.
-func (t NCCLTest) title() string {
-	return strings.ReplaceAll(textfmt.SanitizeCell(t.measurements[0].Op), " ", "_") + "_perf"
-}
+func (t NCCLTest) title() string { return record.NCCLTestsProgram(t.measurements[0].Op) }
 
 // typical returns the measurement whose settings stand for the test.
 func (t NCCLTest) typical() *record.Measurement {
 	return t.measurements[max(0, slices.IndexFunc(t.measurements, func(m *record.Measurement) bool { return m.Timed }))]
 }
 
-// sizes returns the distinct sizes in ascending order.
+// sizes returns the distinct sizes in ascending order. The banner of nccl-tests has them before they are rounded.
 func (t NCCLTest) sizes() (sizes []int64) {
-	sizes = sliceutil.Map(t.measurements, func(m *record.Measurement) int64 { return m.Bytes })
+	sizes = sliceutil.Map(t.measurements, func(m *record.Measurement) int64 { return m.RequestedBytes() })
 	slices.Sort(sizes)
 	return slices.Compact(sizes)
 }
@@ -143,9 +142,9 @@ func (t NCCLTest) failures() (texts []string) {
 	return texts
 }
 
-// iterationStats returns the summary of -I, or nil if it is off or m has no samples.
+// iterationStats returns the summary of -I, or nil if it is off or m has no times of single iterations.
 func (t NCCLTest) iterationStats(m *record.Measurement) *iterationStats {
-	if !t.options.PerIteration || m == nil || len(m.Seconds) == 0 {
+	if !t.options.PerIteration || m == nil || len(m.Seconds) == 0 || m.EndsOnly {
 		return nil
 	}
 	return describeIterations(m.Seconds, t.options.Skip)
@@ -156,6 +155,9 @@ func redopAndRoot(m *record.Measurement) (redop, root string) {
 	root = "-1"
 	if m.Root != nil {
 		root = strconv.Itoa(*m.Root)
+	}
+	if m.Redop == "" && m.Op == collectives.SendRecv.String() { // sendrecv_perf prints its default of -o, which it does not use
+		return reduce.Sum.String(), root
 	}
 	return cmp.Or(textfmt.SanitizeCell(m.Redop), "none"), root
 }
@@ -175,10 +177,10 @@ func pairPlacements(measurements []*record.Measurement) []placementPair {
 	var rows []placementPair
 	at := map[int64]int{}
 	for _, m := range measurements {
-		i, ok := at[m.Bytes]
+		i, ok := at[m.RowBytes()]
 		if !ok || m.InPlace && rows[i].in != nil || !m.InPlace && rows[i].out != nil {
 			i = len(rows)
-			at[m.Bytes] = i
+			at[m.RowBytes()] = i
 			rows = append(rows, placementPair{})
 		}
 		if m.InPlace {
@@ -219,7 +221,7 @@ func (h placementPair) either() *record.Measurement {
 	return cmp.Or(h.out, h.in)
 }
 
-func (h placementPair) bytes() int64 { return h.either().Bytes }
+func (h placementPair) bytes() int64 { return h.either().RowBytes() }
 
 func (h placementPair) timed() bool { return h.out != nil && h.out.Timed || h.in != nil && h.in.Timed }
 

@@ -63,6 +63,11 @@ func ShowsAttachments(format string) bool {
 	}, format)
 }
 
+// HasHeader reports whether a format says how a run was measured.
+func HasHeader(format string) bool {
+	return slices.Contains([]string{fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.HTMLFormat, fmtutil.MarkdownFormat}, format)
+}
+
 // ErrNoPlace is the error for a format that cannot show findings and topologies.
 var ErrNoPlace = errors.New("the format cannot show findings")
 

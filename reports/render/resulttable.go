@@ -34,7 +34,7 @@ func resultTables(measurements []record.Measurement) []*resultTable {
 	for i := range measurements {
 		m := &measurements[i]
 		k := m.Result
-		k.Algorithm, k.Auto, k.Scope, k.Ranks, k.Groups, k.Pairs, k.Bytes = "", false, "", 0, 0, nil, 0
+		k.Algorithm, k.Auto, k.Scope, k.Ranks, k.Groups, k.Pairs, k.Bytes, k.Asked = "", false, "", 0, 0, nil, 0, 0
 		if together[m.Run] {
 			k.Engine, k.Config = "", nil
 		}

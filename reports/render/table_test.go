@@ -216,14 +216,14 @@ func TestHeader(t *testing.T) {
 			want: []string{
 				"native: busbw's own collectives, not NCCL",
 				"GPU memory (NVIDIA H100 80GB HBM3)",
-				`scope global corresponds`,
+				`measures scope global, but on NCCL`,
 			},
 			absent: []string{"NCCL library", "NVL72", "and host memory"},
 		},
 		{
 			name:    "NCCL",
 			results: recordtest.HGXH100(16).Run(record.NCCLEngine),
-			want:    []string{"the NCCL library, version 2.28.3", `scope global on NCCL`},
+			want:    []string{"the NCCL library, version 2.28.3", `waits after each collective`},
 			absent:  []string{"own collectives"},
 		},
 		{
@@ -239,12 +239,12 @@ func TestHeader(t *testing.T) {
 		{
 			name:    "one node",
 			results: recordtest.InScope(recordtest.HGXH100(1).Run(record.NativeEngine), record.IntraScope),
-			want:    []string{`scope intra corresponds`},
+			want:    []string{`measures scope intra, but on NCCL`},
 		},
 		{
 			name:    "one GPU per node",
 			results: recordtest.InScope(oneGPU.Run(record.NativeEngine), record.CrossScope),
-			want:    []string{`scope cross corresponds`},
+			want:    []string{`measures scope cross, but on NCCL`},
 		},
 		{name: "GB200", results: recordtest.NVL72().Run(record.NativeEngine), want: []string{nvl72Text, "--engine nccl use that NVLink"}},
 		{name: "GB300", results: gb300.Run(record.NativeEngine, record.NCCLEngine), want: []string{nvl72Text}},

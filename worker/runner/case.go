@@ -330,6 +330,8 @@ func validateBatch(b launch.BatchBody, c *activeCase) error {
 		return fmt.Errorf("unknown timing mode %q", b.Mode)
 	case b.Replay && (c.captured == 0 || b.Mode != launch.Pipelined):
 		return fmt.Errorf("cannot replay a graph of %d iterations in timing mode %s", c.captured, b.Mode)
+	case b.EndsOnly && (!c.nccl || b.Replay || b.Mode != launch.Pipelined):
+		return errors.New("only a batch that is queued on NCCL, without a graph, can be timed at its ends")
 	}
 	return nil
 }

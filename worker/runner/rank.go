@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -55,7 +56,8 @@ type rank struct {
 
 	multiMachine bool // the group spans machines, whose clocks differ
 
-	seconds    []float64                // per iteration of the last batch
+	hostClock  func() time.Duration     // see timeEnds
+	seconds    []float64                // per sample of the last batch
 	cpuSeconds float64                  // per collective of the last batch, before its final wait
 	waits      *waits.Meter             // of the last batch; nil in host memory and on NCCL
 	events     []collectives.TraceEvent // from the last traced run
@@ -188,7 +190,7 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply := launch.BatchReply{Seconds: make([]float64, b.Iterations), Agreed: b.Mode == launch.Barrier}
+	reply := launch.BatchReply{Seconds: make([]float64, b.Samples()), Agreed: b.Mode == launch.Barrier}
 	for _, k := range r.ranks {
 		if r.active.timesWaits() {
 			reply.Waits = append(reply.Waits, k.waits.Times())

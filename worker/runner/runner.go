@@ -44,6 +44,7 @@ const maxLine = 4 << 20
 // Only commands write them. Heartbeats read what start has set, and what is atomic or has a lock.
 type runner struct {
 	version      string
+	hostClock    func() time.Duration
 	spec         launch.Spec
 	env          ncclenv.Config // parsed from the spec's settings
 	envErr       error          // an invalid NCCL_IB_* value; reported only when RDMA is needed
@@ -99,9 +100,14 @@ func Events() (io.Writer, error) {
 // Run is the main loop of a runner process. It reads the spec and then commands from in, and writes events to out,
 // all as JSON lines. It returns at the end of the input or at the command "exit".
 func Run(version string, in io.Reader, out io.Writer) error {
+	return serve(version, machineClock, in, out)
+}
+
+// serve is Run with the clock that times the ends of a batch.
+func serve(version string, hostClock func() time.Duration, in io.Reader, out io.Writer) error {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(make([]byte, 64<<10), maxLine)
-	r := &runner{version: version, abort: &collectives.Abort{}, root: os.DirFS("/"), out: json.NewEncoder(out),
+	r := &runner{version: version, hostClock: hostClock, abort: &collectives.Abort{}, root: os.DirFS("/"), out: json.NewEncoder(out),
 		net: netCounters{read: rdma.InterfaceCounters, retransmits: totalRetransmits}}
 	if !lines.Scan() {
 		return fmt.Errorf("runner: no spec: %w", errors.Join(lines.Err(), io.ErrUnexpectedEOF))
@@ -183,7 +189,9 @@ func (r *runner) start() error {
 	}
 	r.cpus = collectives.Allowed()
 	for i, at := range topo.Places(r.root, r.first, local) {
-		r.ranks = append(r.ranks, newRank(r.first+i, at, r.cpus, r.hub.Beside))
+		k := newRank(r.first+i, at, r.cpus, r.hub.Beside)
+		k.hostClock = r.hostClock
+		r.ranks = append(r.ranks, k)
 	}
 	return nil
 }

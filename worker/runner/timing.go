@@ -28,7 +28,7 @@ func timedFrom(start, now, late time.Duration) time.Duration {
 
 // run times a batch on the rank's thread. It allocates only before timing.
 func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) error {
-	k.seconds, k.starts = make([]float64, b.Iterations), nil
+	k.seconds, k.starts = make([]float64, b.Samples()), nil
 	k.waits = nil
 	if c.timesWaits() {
 		k.waits = k.gpuCtx.Waits()

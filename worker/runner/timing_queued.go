@@ -12,9 +12,12 @@ import (
 // events. The thread then waits for the oldest iteration only, so the GPU never runs out of work.
 const maxQueued = 1024
 
-// runQueued times a batch as nccl-tests does with -z 0: it queues all iterations and waits once. Events between the
-// iterations give their times.
+// runQueued queues all iterations of a batch and waits once, as nccl-tests does with -z 0. Unless only the ends are
+// timed, events between the iterations give their times.
 func (k *rank) runQueued(c *activeCase, b launch.BatchBody, abort *collectives.Abort) (err error) {
+	if b.EndsOnly {
+		return k.timeEnds(c, b, abort)
+	}
 	if err := k.gpuCtx.ReserveStamps(maxQueued + 1); err != nil {
 		return k.gpuError(abort, err)
 	}

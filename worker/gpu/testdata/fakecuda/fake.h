@@ -140,6 +140,7 @@ void *fake_at(u64 a); // where this process finds a device's memory
 void fake_do(struct task *t);
 void fake_play(void *graph);
 CUresult fake_queue(CUstream s, struct task t);
+void fake_spend_event(CUevent e), fake_spend_wait(void); // on the clock of costs.c
 // These with stream_lock held.
 extern pthread_mutex_t stream_lock;
 CUresult fake_keep(CUstream s, const struct task *t);

@@ -161,7 +161,7 @@ CUresult cuStreamQuery(CUstream s) {
   if (s->graph) return fake_invalid(__func__, s);
   want(s, s->put);
   CUresult r = s->error ? s->error : s->done < s->put ? CU_NOT_READY : CU_OK;
-  if (!r) __atomic_add_fetch(&fake_waits, 1, __ATOMIC_RELAXED);
+  if (!r) __atomic_add_fetch(&fake_waits, 1, __ATOMIC_RELAXED), fake_spend_wait();
   pthread_mutex_unlock(&lock);
   return r;
 }
@@ -217,6 +217,7 @@ CUresult cuEventRecord(CUevent e, CUstream s) {
   pthread_mutex_lock(&lock);
   CUresult r = CU_OK;
   e->graph = s->graph, e->stream = s, e->at = s->put + 1;
+  fake_spend_event(e);
   if (s->graph) e->after = s->after;
   else r = push(s, &(struct task){.what = RECORD, .event = e});
   pthread_mutex_unlock(&lock);

@@ -168,6 +168,7 @@ static int launch(struct work *w) {
   if (graph) c->graphs[slot] = graph;
   else c->queued++;
   w->captured = graph != NULL, w->registered = c->registered > 0;
+  if (fake_spend) fake_spend(w->bytes);
   return fake_call(w->stream, run, w) ? fake_fail(CUDA, "%s", "stream") : 0;
 }
 // A non-blocking communicator makes a thread for each launch, and the caller must poll for its end (guide, ncclGroupEnd).

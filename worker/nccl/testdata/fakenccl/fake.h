@@ -97,6 +97,7 @@ void fake_log(ncclComm_t c, const char *subsystem, const char *format, ...);
 void fake_begin(void);
 extern char fake_algorithm[32], fake_protocol[32];
 extern int (*fake_call)(void *stream, void (*call)(void *), void *arg);
+extern void (*fake_spend)(size_t bytes); // of a collective, on the driver's modelled clock
 extern void *(*fake_memory)(void *stream, uint64_t at, uint64_t n);
 extern int (*fake_alloc)(uint64_t *at, size_t n), (*fake_free)(uint64_t at);
 extern int (*fake_on)(void *stream), (*fake_device)(void), (*fake_graph_exists)(void *graph);
