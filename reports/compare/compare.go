@@ -36,6 +36,7 @@ type Comparison struct {
 	gaps          []gap      // one per side; nil with a job
 	carriers      []carrierChange
 	methods       [][]methodChange // by variant
+	clues         []clues          // likewise
 	pooling       string           // says that hosts were pooled
 }
 
@@ -151,7 +152,8 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 		if i > 0 {
 			c.judge(i)
 			c.judgeMeans(i)
-			c.carriers = append(c.carriers, carrierChanges(sides, i, cases, order)...)
+			carriers := carrierChanges(sides, i, cases, order)
+			c.carriers, c.clues = append(c.carriers, carriers...), append(c.clues, findClues(sides, i, carriers))
 			c.methods = append(c.methods, methodChanges(sides, i, cases, order))
 		}
 	}

@@ -420,10 +420,10 @@ func TestCompareNamesItsRow(t *testing.T) {
 		}
 		return all
 	}
-	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
+	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(1.5e-5)}}, CompareOptions{Margin: 0.02})
 	end := c.Conclude()
 	if !strings.Contains(end.Speed,
-		"at 8 B (+100 %) in all_reduce float sum, out of place, scope cross, algorithm=tree; ") ||
+		"at 8 B (+50.0 %) in all_reduce float sum, out of place, scope cross, algorithm=tree; ") ||
 		end.Next != "measure each setting again, with busbw run --launches 6" {
 		t.Errorf("%+v", end)
 	}

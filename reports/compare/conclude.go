@@ -40,9 +40,11 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 			notes = append(notes, fmt.Sprintf("%s is %s", c.label(o.side), o.hidden))
 		}
 	}
-	switch {
+	switch cause := c.causeAdvice(all); {
 	case slices.ContainsFunc(c.Rows, hasWrongData):
 		out.Propose(conclusion.StepWrongData, "find the cause of the wrong data before you compare speeds: busbw selftest validates each layer")
+	case cause != "":
+		out.Propose(conclusion.StepAdvice, cause)
 	case few:
 		out.Propose(conclusion.StepAdvice, c.repeatAdvice())
 	case noisy || notes != nil:

@@ -247,7 +247,7 @@ func TestTheAdvisedLaunchesDecide(t *testing.T) {
 			sides := []Side{{Label: "a"}, {Label: "b"}}
 			for row := range rows {
 				sides[0].Results = append(sides[0].Results, simulatedRun(r, "a", launches, 64+row, 1)...)
-				sides[1].Results = append(sides[1].Results, simulatedRun(r, "b", launches, 64+row, 2)...)
+				sides[1].Results = append(sides[1].Results, simulatedRun(r, "b", launches, 64+row, 1.5)...)
 			}
 			c := mustCompare(t, sides, CompareOptions{Margin: 0.02}).Conclude()
 			asks := c.Verdict == record.Unknown && strings.HasSuffix(c.Next, fmt.Sprint("--launches ", enough))

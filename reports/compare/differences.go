@@ -317,6 +317,24 @@ func caseField(r *record.Result, d string) string {
 	return dimension(r, d)
 }
 
+// respects names the independent differences between a variant and the baseline.
+func (c *Comparison) respects(side int) (set []string) {
+	for _, d := range c.Differ {
+		what := textfmt.SanitizeCell(d.What)
+		if slices.Contains(nodeDimensions, d.What) {
+			what = "nodes"
+		}
+		if d.What == "NCCL_ALGO" && slices.Contains(set, "algorithm") {
+			continue // the same difference as the algorithm
+		}
+		isRecorded := d.Values[0] != notRecorded && d.Values[side] != notRecorded
+		if !d.Follows && isRecorded && d.Values[0] != d.Values[side] {
+			set = textfmt.AppendUnique(set, what)
+		}
+	}
+	return set
+}
+
 // warnOfConfounders warns of anything that keeps a change from being attributed to one cause.
 func (c *Comparison) warnOfConfounders(sides []Side) {
 	c.warnOfMPI(sides)
@@ -324,21 +342,7 @@ func (c *Comparison) warnOfConfounders(sides []Side) {
 		c.Warnings = append(c.Warnings, c.pooling)
 	}
 	for i := 1; i < len(sides); i++ {
-		var set []string
-		for _, d := range c.Differ {
-			what := textfmt.SanitizeCell(d.What)
-			if slices.Contains(nodeDimensions, d.What) {
-				what = "nodes"
-			}
-			if d.What == "NCCL_ALGO" && slices.Contains(set, "algorithm") {
-				continue // the same difference as the algorithm
-			}
-			isRecorded := d.Values[0] != notRecorded && d.Values[i] != notRecorded
-			if !d.Follows && isRecorded && d.Values[0] != d.Values[i] {
-				set = textfmt.AppendUnique(set, what)
-			}
-		}
-		if len(set) > 1 {
+		if set := c.respects(i); len(set) > 1 {
 			c.Warnings = append(c.Warnings,
 				fmt.Sprintf("%s differs from %s in %d respects (%s): a change cannot be attributed to any one of them",
 					c.Sides[i].Label, c.Sides[0].Label, len(set), strings.Join(set, ", ")))

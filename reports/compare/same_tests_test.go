@@ -60,6 +60,7 @@ func TestALogMatchesOnlyTheScopeWithItsGroups(t *testing.T) {
 	}
 	ofOneNode := records{taking(1, asTwin, grouped("intra", 1, 1, 8)), taking(3, asTwin, grouped("global", 1, 1, 8))}
 	series := records{taking(1, asTwin, grouped("global", 1, 1, 8)), taking(3, asTwin, grouped("global", 2, 1, 16))}
+	logs := records{taking(9, asLog, grouped("intra", 1, 1, 8)), taking(9, asLog, grouped("global", 2, 1, 16))}
 	split := func(nodes int) record.Result {
 		return taking(9, asLog, grouped("global", 2, 2, 2), logging(stringMap{record.GroupNodes: strconv.Itoa(nodes)}))
 	}
@@ -71,7 +72,7 @@ func TestALogMatchesOnlyTheScopeWithItsGroups(t *testing.T) {
 		"two splits":      {records{split(1), split(2)}, ofTwoNodes, "[cross 2 intra 1]"},
 		"one node":        {records{taking(9, asLog, grouped("intra", 1, 1, 8))}, ofOneNode, "[intra 1]"},
 		"another run":     {records{taking(9, asTwin, grouped("global", 1, 1, 8))}, ofOneNode, "[global 3]"},
-		"a series of two": {records{taking(9, asLog, grouped("intra", 1, 1, 8)), taking(9, asLog, grouped("global", 2, 1, 16))}, series, "[global 3 intra 1]"},
+		"a series of two": {logs, series, "[global 3 intra 1]"},
 	} {
 		var got []any
 		for _, r := range mustCompare(t, []Side{{"other", c.other}, {"run", c.run}}, CompareOptions{}).Rows {

@@ -1,0 +1,115 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+
+	"busbw/reports/record"
+	"busbw/reports/sizerange"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// largeLoss is the change of speed at which more launches would only show the same again.
+const largeLoss = -0.5
+
+// maxMethodCost is the most time in seconds that timing or layout adds to a collective. Public logs of H100 nodes show about
+// 30 µs for -g 8, and a wait after each collective costs less.
+const maxMethodCost = 100e-6
+
+// largeLosses returns the rows in which a variant lost half of its speed or more. More ranks may lower the speed for good reason.
+func (c *Comparison) largeLosses(side int) []*Row {
+	rows := c.commonRows(side)
+	lost := sliceutil.Filter(rows, func(r *Row) bool {
+		x := &r.Cells[side]
+		return *x.Change <= largeLoss && x.Verdict != Guessed
+	})
+	if c.hasJob || c.differsFromBaseline(side, "ranks") || len(lost) == 1 && isOutlier(lost[0], rows, side) {
+		return nil
+	}
+	return lost
+}
+
+// isOutlier reports whether a loss is not significant, and the other placement of its size shows none.
+func isOutlier(lost *Row, rows []*Row, side int) bool {
+	return lost.Cells[side].Verdict != Slower && slices.ContainsFunc(rows, func(r *Row) bool {
+		isTwin := r != lost && r.Bytes == lost.Bytes && r.curveTitle() == lost.curveTitle()
+		return isTwin && r.Cells[side].direction() != sizerange.Slower
+	})
+}
+
+func (c *Comparison) differsFromBaseline(side int, what string) bool {
+	return slices.ContainsFunc(c.Differ, func(d Differ) bool { return d.What == what && d.Values[side] != d.Values[0] })
+}
+
+// causeAdvice returns how to find the cause of the first variant's large loss, or "" if none has one.
+func (c *Comparison) causeAdvice(all []outcome) string {
+	for _, o := range all {
+		if lost := c.largeLosses(o.side); len(lost) > 0 {
+			return fmt.Sprintf("find why %s is so much slower: %s", c.label(o.side), c.causeStep(o.side, lost))
+		}
+	}
+	return ""
+}
+
+// causeStep begins with the most specific clue that the results have.
+func (c *Comparison) causeStep(side int, lost []*Row) string {
+	isSmallCost := func(r *Row) bool {
+		a, b := r.Cells[0].Seconds, r.Cells[side].Seconds
+		return a != nil && b != nil && *b-*a <= maxMethodCost
+	}
+	var found clues
+	var methods []methodChange
+	if c.clues != nil { // a comparison that was decoded from JSON has none
+		found, methods = c.clues[side-1], c.methods[side-1]
+	}
+	check := "run busbw check on its nodes"
+	if slices.ContainsFunc(lost, func(r *Row) bool { return r.Scope != record.IntraScope }) {
+		check = "run busbw check and busbw pairs on its nodes"
+	}
+	switch {
+	case methods != nil && sliceutil.All(lost, isSmallCost):
+		return methods[0].step
+	case found.remedy != "":
+		return textfmt.SanitizeText(found.remedy)
+	case found.lostPath != "":
+		return fmt.Sprintf("it did not run %s; %s", found.lostPath, check)
+	}
+	if changed := c.changedSetup(side); len(changed) > 0 {
+		return fmt.Sprintf("measure it with the %s of %s, changing one thing at a time; if it stays slow, %s",
+			textfmt.Some(changed), c.label(0), check)
+	}
+	return check
+}
+
+// changedSetup names the settings, versions and nodes in which a variant differs from the baseline.
+func (c *Comparison) changedSetup(side int) []string {
+	return sliceutil.Filter(c.respects(side), func(what string) bool {
+		isMethod := slices.Contains([]string{"mode", timingDimension, layoutDimension}, what)
+		return !isMethod && what != "version" // of the benchmark
+	})
+}
+
+// clues are what the records of a variant say about the cause of a loss.
+type clues struct {
+	remedy   string // for a cause that its log shows, and the baseline's does not
+	lostPath string // see carrierChange.lost
+}
+
+func findClues(sides []Side, side int, carriers []carrierChange) (found clues) {
+	causeOf := func(r *record.Result) string {
+		if r.Stated == nil {
+			return ""
+		}
+		return r.Stated.Cause
+	}
+	known := valuesOf(sides[0].Results, causeOf)
+	isNew := func(r *record.Result) bool { return causeOf(r) != "" && !slices.Contains(known, causeOf(r)) }
+	if r := firstOf([][]record.Result{sides[side].Results}, isNew); r != nil {
+		found.remedy = r.Stated.Remedy
+	}
+	if i := slices.IndexFunc(carriers, func(change carrierChange) bool { return change.lost != "" }); i >= 0 {
+		found.lostPath = carriers[i].lost
+	}
+	return found
+}
