@@ -1,6 +1,8 @@
 package textio
 
 import (
+	"bufio"
+	"bytes"
 	"io"
 	"os"
 	"unicode/utf8"
@@ -9,8 +11,11 @@ import (
 // minTextRun is the number of characters that must follow each other to count as text. Nearly half of all random bytes are printable.
 const minTextRun = 8
 
-// IsBinary reports whether the first block of a file, decompressed and decoded, is mostly not text. It is false for a file that
-// cannot be opened or is of a refused format, so that [Open] can name the cause.
+// maxSampledBytes bounds the search for what follows a hole, so that a huge file of zeros costs little.
+const maxSampledBytes = 8 << 20
+
+// IsBinary reports whether the first block of a file, decompressed, decoded and without its holes, is mostly not text. It is
+// false for a file that cannot be opened or is of a refused format, so that [Open] can name the cause.
 func IsBinary(name string) bool {
 	f, err := os.Open(name)
 	if err != nil {
@@ -25,12 +30,42 @@ func IsBinary(name string) bool {
 		defer done() //nolint:errcheck // it only releases the decompressor
 	}
 	var warnings []string
+	var contents io.Reader = in // not recoded, because a code page has a character for nearly every byte
 	if wide, ok := newDecoder(in, name, &warnings).(*wideDecoder); ok {
-		block, _ := io.ReadAll(io.LimitReader(wide, blockBytes)) // the part before an error decides
-		return !isMostlyText(block)
+		contents = wide
 	}
-	block, _ := in.Peek(blockBytes) // not recoded, because a code page has a character for nearly every byte
+	if isCompressed := detectBinary(bufio.NewReader(io.NewSectionReader(f, 0, headBytes))) != nil; isCompressed {
+		return !isMostlyText(appendSample(nil, contents)) // bombGuard bounds its holes
+	}
+	head := &io.LimitedReader{R: contents, N: maxSampledBytes}
+	block := appendSample(nil, head)
+	if isInHole := head.N == 0; isInHole { // a log goes on after it, so the end of the file decides
+		if _, err := f.Seek(-blockBytes, io.SeekEnd); err == nil {
+			block = appendSample(block, f)
+		}
+	}
 	return !isMostlyText(block)
+}
+
+// appendSample fills block to blockBytes, or until an error. Each run of NULs becomes one: a log gets such holes if
+// several processes write it, or if it is truncated meanwhile. Arrays of small numbers have many runs, and remain binary.
+func appendSample(block []byte, in io.Reader) []byte {
+	buf := make([]byte, blockBytes)
+	for len(block) < blockBytes {
+		n, err := in.Read(buf)
+		if bytes.Equal(buf[:n], nulBlock[:n]) {
+			n = min(n, 1)
+		}
+		for _, c := range buf[:n] {
+			if continuesHole := c == 0 && bytes.HasSuffix(block, nulBlock[:1]); !continuesHole {
+				block = append(block, c)
+			}
+		}
+		if err != nil {
+			break
+		}
+	}
+	return block[:min(len(block), blockBytes)]
 }
 
 func isMostlyText(block []byte) bool {

@@ -3,6 +3,7 @@ package textio
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -24,6 +25,7 @@ func TestIsBinary(t *testing.T) {
 	for range 2000 {
 		damaged[random.Uint64()%blockBytes] = byte(random.Uint64())
 	}
+	hole := make([]byte, 3*blockBytes+1)
 	var wide []byte
 	for _, c := range log {
 		wide = append(wide, c, 0)
@@ -35,9 +37,13 @@ func TestIsBinary(t *testing.T) {
 		"noise": {noise, true}, "weights": {weights, true}, "zeros": {make([]byte, 1000), true},
 		"a header before noise": {slices.Concat(log[:4096], noise), true},
 		"a log":                 {log, false}, "damaged": {damaged, false}, "UTF-16": {wide, false},
-		"a hole before a log": {slices.Concat(make([]byte, 4096), log), false},
-		"Chinese":             {[]byte(strings.Repeat("测试结果\n", 100)), false},
-		"short":               {[]byte("ok"), false}, "empty": {nil, false},
+		"a hole before a log":      {slices.Concat(make([]byte, 4096), log), false},
+		"holes around a short log": {slices.Concat(hole, log[:200], hole, log[:200], hole), false},
+		"a long hole before a log": {slices.Concat(make([]byte, maxSampledBytes+1), log), false},
+		"a hole before noise":      {slices.Concat(hole, noise), true}, "many zeros": {hole, true},
+		"small numbers": {bytes.Repeat([]byte("A\x00\x00\x00B\x00\x00\x00"), 1000), true},
+		"Chinese":       {[]byte(strings.Repeat("测试结果\n", 100)), false},
+		"short":         {[]byte("ok"), false}, "empty": {nil, false},
 	} {
 		var packed bytes.Buffer
 		z := gzip.NewWriter(&packed)
@@ -52,6 +58,32 @@ func TestIsBinary(t *testing.T) {
 			if got := IsBinary(path); got != c.binary {
 				t.Errorf("%s, %s: binary is %t", name, form, got)
 			}
+		}
+	}
+}
+
+// The files are sparse. Reading one to its end would take many minutes.
+func TestIsBinaryBeyondAHugeHole(t *testing.T) {
+	const size = 1 << 40
+	log, noise := strings.Repeat("  1048576  262144  float  sum\n", 4), strings.Repeat("\x01\x80", 500)
+	for name, c := range map[string]struct {
+		first, last string
+		binary      bool
+	}{
+		"zeros": {"", "", true}, "a log after it": {"", log, false}, "a log before it": {log, "", false},
+		"an image with a label": {log, noise, true},
+	} {
+		f, err := os.Create(filepath.Join(t.TempDir(), "file"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err1 := f.WriteString(c.first)
+		_, err2 := f.WriteAt([]byte(c.last+"\x00"), size)
+		if err := errors.Join(err1, err2, f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if got := IsBinary(f.Name()); got != c.binary {
+			t.Errorf("%s: binary is %t", name, got)
 		}
 	}
 }
