@@ -20,6 +20,10 @@ import (
 const (
 	maxReportFiles = 512 // more results files than a sweep of settings writes
 	maxLogFiles    = 20_000
+
+	// A warning has this many names for each reason. It gives only examples of files, because those were seen to hold no test.
+	maxNamedFiles       = 2
+	maxNamedDirectories = 100
 )
 
 // Expand replaces each directory among names by its results files, or else by its logs, or else by those of its subdirectories.
@@ -46,21 +50,26 @@ func Expand(names []string) (files, leftOut []string, err error) {
 	return files, leftOut, nil
 }
 
-// An omission is a reason to leave out a file of a directory.
-type omission struct{ noun, reason string }
+// An omission is a reason to leave out an entry of a directory.
+type omission struct {
+	noun, reason string
+	maxNames     int
+}
 
 // omissions holds the paths that are left out, in the order of their reasons.
 type omissions struct {
-	reasons        []omission
-	paths          map[omission][]string
-	subdirectories bool
+	reasons []omission
+	paths   map[omission][]string
 }
 
-func (o *omissions) add(noun, reason string, paths []string) {
+func (o *omissions) addFiles(noun, reason string, paths []string) {
+	o.add(omission{noun, reason, maxNamedFiles}, paths)
+}
+
+func (o *omissions) add(why omission, paths []string) {
 	if len(paths) == 0 {
 		return
 	}
-	why := omission{noun, reason}
 	if o.paths == nil {
 		o.paths = map[omission][]string{}
 	}
@@ -76,10 +85,7 @@ func (o *omissions) describe(dir string) (texts []string) {
 		names := sliceutil.Map(o.paths[why], func(path string) string {
 			return textfmt.SanitizeCell(strings.TrimPrefix(path, filepath.Clean(dir)+string(filepath.Separator)))
 		})
-		texts = append(texts, fmt.Sprintf("%s %s (%s)", textfmt.Count(len(names), why.noun), why.reason, textfmt.List(names, 2)))
-	}
-	if o.subdirectories {
-		texts = append(texts, "its subdirectories")
+		texts = append(texts, fmt.Sprintf("%s %s (%s)", textfmt.Count(len(names), why.noun), why.reason, textfmt.List(names, why.maxNames)))
 	}
 	return texts
 }
@@ -94,73 +100,85 @@ type listing struct {
 
 // expandTree returns the first of these that has results: a directory, its subdirectories, and the documents of both.
 func expandTree(name string) (files, omitted []string, err error) {
-	below, err := subdirectories(name)
-	if err != nil {
-		return nil, nil, err
-	}
 	var l listing
-	if err := l.addTree(name, below); err != nil {
+	if err := l.addTree(name); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
 	return l.files, l.omitted.describe(name), nil
 }
 
-func (l *listing) addTree(name string, below []string) error {
-	hasStored, err := l.addDirectories([]string{name})
+func (l *listing) addTree(name string) error {
+	below, err := l.addDirectories([]string{name})
+	if err == nil && len(l.files) == 0 {
+		below, err = l.addDirectories(below)
+	}
 	if err != nil {
 		return err
 	}
-	if len(l.files) > 0 {
-		l.omitted.subdirectories = len(below) > 0 && !hasStored
-	} else if _, err := l.addDirectories(below); err != nil {
-		return err
-	}
+	l.omitted.add(omission{"subdirectory", "not read", maxNamedDirectories}, slices.DeleteFunc(below, isConfirmation))
 	if len(l.files) == 0 {
 		return l.addLogs(l.documents)
 	}
-	l.omitted.add("file", "of Markdown or source code", l.documents)
+	l.omitted.addFiles("file", "of Markdown or source code", l.documents)
 	return nil
 }
 
-// subdirectories returns the visible ones in natural order. It leaves out links, such as "latest", whose files would count twice.
-func subdirectories(dir string) (paths []string, err error) {
-	entries, err := os.ReadDir(dir)
-	for _, e := range entries {
-		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
-			paths = append(paths, filepath.Join(dir, e.Name()))
-		}
-	}
-	slices.SortFunc(paths, textfmt.CompareNatural)
-	return paths, err
+// isConfirmation reports whether dir holds the launches with which a sweep has confirmed its advice. It is part of the sweep.
+func isConfirmation(dir string) bool {
+	_, err := os.Stat(filepath.Join(filepath.Dir(dir), store.SweepManifest))
+	return err == nil && strings.HasPrefix(filepath.Base(dir), "confirm-")
 }
 
-// addDirectories adds the results files of each directory, or else its dumps or its logs. hasStored is false if there are only logs.
-func (l *listing) addDirectories(names []string) (hasStored bool, err error) {
+// subdirectoriesAndLinks returns the visible ones of dir, in natural order.
+func subdirectoriesAndLinks(dir string) (subdirectories, links []string, err error) {
+	entries, err := os.ReadDir(dir)
+	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return textfmt.CompareNatural(a.Name(), b.Name()) })
+	for _, e := range entries {
+		switch path := filepath.Join(dir, e.Name()); {
+		case strings.HasPrefix(e.Name(), "."):
+		case e.IsDir():
+			subdirectories = append(subdirectories, path)
+		case e.Type() == fs.ModeSymlink:
+			links = append(links, path)
+		}
+	}
+	return subdirectories, links, err
+}
+
+// addDirectories adds the results files of each directory, or else its dumps or its logs, and returns their subdirectories.
+// It follows no link to a directory, because the files of one such as "latest" would count twice.
+func (l *listing) addDirectories(names []string) (below []string, err error) {
 	var others []string
 	stored := 0
 	for _, name := range names {
 		dir, err := store.ReadDirectory(name)
 		if err != nil {
-			return false, err
+			return nil, err
 		}
+		subdirectories, links, err := subdirectoriesAndLinks(name)
+		if err != nil {
+			return nil, err
+		}
+		below = append(below, subdirectories...)
+		unread := sliceutil.Filter(links, isDir)
 		switch stored += len(dir.Results); {
 		case stored > maxReportFiles:
-			return false, fmt.Errorf("%d files; name those that the report should show (busbw results --dir %s lists them)",
+			return nil, fmt.Errorf("%d files; name those that the report should show (busbw results --dir %s lists them)",
 				stored, textfmt.ShellQuote(name))
 		case len(dir.Results) > 0:
 			l.addResults(dir)
 		case imports.HasDumps(name):
-			l.files = append(l.files, name)
+			l.files, unread = append(l.files, name), links // their reader takes only regular files
 		default:
 			others = append(others, dir.Others...)
 		}
+		l.omitted.add(omission{"link", "not followed", maxNamedDirectories}, unread)
 		if n := len(others) + len(l.documents); n > maxLogFiles {
-			return false, fmt.Errorf("%d files, expected at most %d; name those to read", n, maxLogFiles)
+			return nil, fmt.Errorf("%d files, expected at most %d; name those to read", n, maxLogFiles)
 		}
 	}
-	hasStored = len(l.files) > 0
 	l.documents = append(l.documents, sliceutil.Filter(others, isDocument)...)
-	return hasStored, l.addLogs(slices.DeleteFunc(others, isDocument))
+	return below, l.addLogs(slices.DeleteFunc(others, isDocument))
 }
 
 // addResults leaves out the logs beside results files. The results may have been imported from them, and would then count twice.
@@ -170,7 +188,7 @@ func (l *listing) addResults(dir store.Directory) {
 		l.files = append(l.files, dir.Report)
 	}
 	isLog := func(path string) bool { return !isDocument(path) && !textio.IsBinary(path) && survey(path, nil).isLog }
-	l.omitted.add("log", "beside results files", sliceutil.Filter(dir.Others[:min(len(dir.Others), maxLogFiles)], isLog))
+	l.omitted.addFiles("log", "beside results files", sliceutil.Filter(dir.Others[:min(len(dir.Others), maxLogFiles)], isLog))
 }
 
 // isDocument reports whether the last suffix is that of Markdown or source code. Schedulers name a job's log run.sh.o4711.
@@ -249,8 +267,8 @@ func (l *listing) addLogs(paths []string) error {
 			l.files = append(l.files, c.path)
 		}
 	}
-	l.omitted.add("file", "without nodes", extracts)
-	l.omitted.add("file", "without results", stray)
-	l.omitted.add("file", "without text", binaries)
+	l.omitted.addFiles("file", "without nodes", extracts)
+	l.omitted.addFiles("file", "without results", stray)
+	l.omitted.addFiles("file", "without text", binaries)
 	return nil
 }

@@ -1,6 +1,7 @@
 package inputs
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -103,7 +104,7 @@ func TestExpandPrefersLogsThenSubdirectoriesThenDocuments(t *testing.T) {
 		for _, name := range strings.Fields(c.files) {
 			path, text := filepath.Join(dir, name), log
 			if name == "image.bin" {
-				text = append(make([]byte, 1<<16), log...)
+				text = append(bytes.Repeat([]byte{1, 0}, 1<<15), log...)
 			}
 			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, 0o644)); err != nil {
 				t.Fatal(err)
@@ -116,6 +117,47 @@ func TestExpandPrefersLogsThenSubdirectoriesThenDocuments(t *testing.T) {
 		got := strings.ReplaceAll(strings.Join(files, " "), dir+"/", "")
 		if err != nil || got != c.want || !strings.Contains(strings.Join(leftOut, ""), c.named) {
 			t.Errorf("%s: read %s, and %q, %v; want %s", c.files, got, leftOut, err, c.want)
+		}
+	}
+}
+
+// A tree has files, and links of the form NAME>TARGET.
+func TestExpandNamesEachUnreadDirectory(t *testing.T) {
+	log, err := os.ReadFile("../../docs/examples/series/nodes-2.log")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ tree, read, named string }{
+		{"a.log x/b.log y/b.log z10/b.log z9/deep/b.log .git/b.log", "a.log", "4 subdirectories not read (x, y, z9, z10)"},
+		{"a.jsonl x/b.jsonl", "a.jsonl", "1 subdirectory not read (x)"},
+		{"n1/a.log n1/old/a.log n8/1/rank.0/stdout", "n1/a.log", "2 subdirectories not read (n1/old, n8/1)"},
+		{"results/a.jsonl acceptance/1/a.jsonl", "results/a.jsonl", "1 subdirectory not read (acceptance/1)"},
+		{"a.md x/y/a.log", "a.md", "1 subdirectory not read (x/y)"},
+		{"x/y/a.log", "", "1 subdirectory not read (x/y)"},
+		{"n1/a.log .far/a.log n8>.far latest>n1 n1/more>../.far", "n1/a.log", "3 links not followed (latest, n8, n1/more)"},
+		{"a.log .far/b.log b.log>.far/b.log", "a.log b.log", ""},
+		{"sweep.json a.jsonl confirm-01/a.jsonl", "a.jsonl", ""},
+		{"a.jsonl confirm-01/a.jsonl", "a.jsonl", "1 subdirectory not read (confirm-01)"},
+	} {
+		dir := t.TempDir()
+		for entry := range strings.FieldsSeq(c.tree) {
+			name, target, isLink := strings.Cut(entry, ">")
+			path := filepath.Join(dir, name)
+			err := os.MkdirAll(filepath.Dir(path), 0o755)
+			if isLink {
+				err = errors.Join(err, os.Symlink(target, path))
+			} else {
+				err = errors.Join(err, os.WriteFile(path, log, 0o644))
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		files, leftOut, err := Expand([]string{dir})
+		read := strings.ReplaceAll(strings.Join(files, " "), dir+"/", "")
+		named := strings.TrimPrefix(strings.Join(leftOut, "\n"), dir+": left out ")
+		if read != c.read || named != c.named || (err != nil) != (c.read == "") {
+			t.Errorf("%s: read %q, and named %q, %v; expected %q and %q", c.tree, read, named, err, c.read, c.named)
 		}
 	}
 }

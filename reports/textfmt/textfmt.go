@@ -31,6 +31,9 @@ func Count(n int, noun string) string {
 	if n != 1 && strings.HasSuffix(noun, "ch") {
 		noun += "e"
 	}
+	if stem, ok := strings.CutSuffix(noun, "ory"); ok && n != 1 {
+		noun = stem + "orie"
+	}
 	return fmt.Sprintf("%d %s%s", n, noun, Plural(n))
 }
 
