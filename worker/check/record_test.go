@@ -376,6 +376,62 @@ func TestReplayStaysInItsDirectory(t *testing.T) {
 	expectVerdicts(t, Run(t.Context(), n, o), map[string]record.Verdict{findingid.NCCLConf: record.Pass, findingid.Memlock: record.Unknown})
 }
 
+func TestReplayOfADamagedCopy(t *testing.T) {
+	found, tree := expectReplay(t, machineFrom(t, "roce.txt"), Options{})
+	eachOf := func(kind filetree.Kind, change func(at string) error) (dir string) {
+		dir = unpackTree(t, tree)
+		for _, e := range tree.Entries() {
+			if e.Kind != kind {
+				continue
+			}
+			if err := change(filepath.Join(dir, e.Path)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return dir
+	}
+	asText := func(at string) error {
+		return errors.Join(os.Remove(at), os.WriteFile(at, []byte("../devices"), 0o644))
+	}
+	for _, dir := range []string{eachOf(filetree.Link, os.Remove), eachOf(filetree.Link, asText)} {
+		if _, _, err := ReadRoot("", dir); !errors.Is(err, errLostLinks) {
+			t.Errorf("without links: %v", err)
+		}
+	}
+	dir := eachOf(filetree.Dir, func(at string) error {
+		return errors.Join(os.WriteFile(at+"/.DS_Store", []byte("\x00\x00\x00\x01Bud1"), 0o644), os.WriteFile(at+"/._1", nil, 0o644))
+	})
+	n, o, err := ReadRoot("", dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := Run(t.Context(), n, o); !reflect.DeepEqual(got, found) {
+		t.Errorf("with the files of macOS:\n%q\nexpected\n%q", verdictsByID(got), verdictsByID(found))
+	}
+	if err := os.Remove(filepath.Join(dir, pciDir, "0000:19:00.0")); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := ReadRoot("", dir); err != nil {
+		t.Errorf("after the removal of one link: %v", err)
+	}
+}
+
+func TestReplayOfAMachineWithoutLinks(t *testing.T) {
+	expectReplay(t, parseMachine(t, "sys/devices/system/clocksource/clocksource0/current_clocksource: tsc"), Options{})
+}
+
+func TestRootAboveANodeNamesItsDirectory(t *testing.T) {
+	dir := t.TempDir()
+	writeBelow(t, dir, "selftest/nodes/0-gpu1/"+inputsFile, "{}")
+	writeBelow(t, dir, "selftest.tar.zst", "")
+	own := dir + "/selftest/nodes/0-gpu1"
+	for root, want := range map[string]string{"": own, "selftest": own, "selftest/nodes": own, "selftest.tar.zst": "nodes/"} {
+		if _, _, err := ReadRoot("", filepath.Join(dir, root)); err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("%q: %v", root, err)
+		}
+	}
+}
+
 func TestInvalidInputsAreRefused(t *testing.T) {
 	gpus := func(n int) string { return `{"format": 1, "gpus": [{}` + strings.Repeat(",{}", n-1) + "]}" }
 	for text, isValid := range map[string]bool{

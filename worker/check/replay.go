@@ -2,12 +2,15 @@ package check
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
+	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +19,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports/filetree"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/node"
 	"busbw/worker/recording"
@@ -33,6 +37,7 @@ type recordedInputs struct {
 	Time      time.Time         `json:"time"` // with the node's time zone, which its log files use
 	Variables map[string]string `json:"variables"`
 	Ranks     int               `json:"ranks,omitempty"`
+	NoLinks   bool              `json:"no_links,omitempty"` // the machine itself showed none below sys, as a sandbox may
 
 	DataInterface    string          `json:"data_interface,omitempty"`
 	InheritedMemlock *uint64         `json:"inherited_memlock_bytes,omitempty"`
@@ -100,8 +105,11 @@ func textError(text string) error {
 // ReadRoot is like node.Read. Of a recording, it also returns the other inputs of the checks. None of them comes from this machine.
 func ReadRoot(name, dir string) (*node.Node, Options, error) {
 	n, err := node.Read(name, dir)
-	if err != nil || filepath.Clean(dir) == "/" {
-		return n, Options{}, err
+	if err != nil {
+		return nil, Options{}, cmp.Or(notANodesDirectory(dir), err)
+	}
+	if filepath.Clean(dir) == "/" {
+		return n, Options{}, nil
 	}
 	if _, err := fs.Lstat(n.Root, inputsFile); err != nil {
 		return n, Options{}, nil
@@ -117,6 +125,36 @@ func ReadRoot(name, dir string) (*node.Node, Options, error) {
 	return n, o, nil
 }
 
+// notANodesDirectory returns an error that says what to give instead, if dir is a selftest's archive or is above its nodes.
+func notANodesDirectory(dir string) error {
+	if info, err := os.Stat(dir); err == nil && info.Mode().IsRegular() {
+		return fmt.Errorf("%s is not a directory: unpack a selftest's archive with tar xf, and give one of the directories in its nodes/", dir)
+	}
+	for _, pattern := range []string{"*", "nodes/*", "*/nodes/*"} {
+		found, _ := fs.Glob(os.DirFS(dir), path.Join(pattern, inputsFile)) // the patterns are valid
+		if len(found) > 0 {
+			first := textfmt.ShellQuote(filepath.Join(dir, path.Dir(found[0])))
+			return fmt.Errorf("%s is not a machine's root directory: give the directory of one node, such as %s", dir, textfmt.Printable(first))
+		}
+	}
+	return nil
+}
+
+// errLostLinks is about a recording that would otherwise pass, as a machine without any device.
+var errLostLinks = errors.New("this copy has lost the symbolic links below sys/, as in a zip file or on Windows: " +
+	"unpack the selftest's archive with tar xf, on Linux or macOS")
+
+// hasLinks reports whether there is a symbolic link below sys.
+func hasLinks(files fs.FS) (found bool) {
+	_ = fs.WalkDir(files, "sys", func(_ string, e fs.DirEntry, err error) error { // it passes over what it cannot read
+		if found = err == nil && e.Type() == fs.ModeSymlink; found {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return found
+}
+
 func replay(name string, files fs.FS) (*node.Node, Options, error) {
 	f, err := textio.CleanFS(files).Open(inputsFile) // it may have been edited
 	if err != nil {
@@ -130,6 +168,9 @@ func replay(name string, files fs.FS) (*node.Node, Options, error) {
 	in, err := parseInputs(data)
 	if err != nil {
 		return nil, Options{}, err
+	}
+	if !in.NoLinks && !hasLinks(files) {
+		return nil, Options{}, errLostLinks
 	}
 	return &node.Node{Name: name, Root: in.Replay(files), GPUs: in.GPUs, NoGPUs: in.NoGPUs}, in.options(), nil
 }

@@ -93,6 +93,12 @@ func (p regularFS) Open(name string) (fs.File, error) {
 	return p.FS.Open(name)
 }
 
+// ReadDir implements fs.ReadDirFS. It skips names with a leading dot, such as the .DS_Store that macOS adds to a directory.
+func (p regularFS) ReadDir(name string) ([]fs.DirEntry, error) {
+	entries, err := fs.ReadDir(struct{ fs.FS }{p}, name) // through Open
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), ".") }), err
+}
+
 // Lstat implements fs.ReadLinkFS.
 func (p regularFS) Lstat(name string) (fs.FileInfo, error) { return fs.Lstat(p.FS, name) }
 

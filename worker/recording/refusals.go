@@ -40,11 +40,26 @@ type replay struct {
 	refusals Refusals
 }
 
-func (p *replay) Open(name string) (fs.File, error) {
+// refusal returns the error that the machine gave for a path, or nil.
+func (p *replay) refusal(name string) error {
 	if why, isUnreadable := p.refusals.Unreadable[name]; isUnreadable {
-		return nil, &fs.PathError{Op: "open", Path: name, Err: errors.New(why)}
+		return &fs.PathError{Op: "open", Path: name, Err: errors.New(why)}
+	}
+	return nil
+}
+
+func (p *replay) Open(name string) (fs.File, error) {
+	if err := p.refusal(name); err != nil {
+		return nil, err
 	}
 	return p.files.Open(name)
+}
+
+func (p *replay) ReadDir(name string) ([]fs.DirEntry, error) {
+	if err := p.refusal(name); err != nil {
+		return nil, err
+	}
+	return fs.ReadDir(p.files, name)
 }
 
 func (p *replay) Stat(name string) (fs.FileInfo, error)  { return fs.Stat(p.files, name) }
