@@ -19,6 +19,7 @@ func withSameTerms(sides []Side) []Side {
 		sides[i].Results = slices.Clone(sides[i].Results)
 	}
 	alignScopes(sides)
+	fillScopes(sides)
 	alignReductions(sides)
 	alignSizes(sides)
 	return sides
@@ -76,6 +77,30 @@ func alignScopes(sides []Side) {
 			if narrow.scope != "" && !has[side][narrow] && slices.ContainsFunc(has, hasOnlyNarrow) {
 				r.Scope = narrow.scope
 			}
+		}
+	}
+}
+
+// fillScopes gives a log that does not list all its devices the scope of another side's only group of as many ranks. The JSON
+// report of nccl-tests lists one device for each process.
+func fillScopes(sides []Side) {
+	type communicator struct {
+		op    string
+		ranks int
+	}
+	isUnplaced := func(r *record.Result) bool { return r.Scope == "" && isOfNCCLTests(r) }
+	if sliceutil.All(sides, func(s Side) bool { return slices.ContainsFunc(sliceutil.Pointers(s.Results), isUnplaced) }) {
+		return // they match each other as they are
+	}
+	single := sliceutil.Filter(allRecords(sides), func(r *record.Result) bool { return r.Groups <= 1 && r.Ranks > 0 })
+	for _, alike := range sliceutil.GroupBy(single, func(r *record.Result) communicator { return communicator{r.Op, r.Ranks} }) {
+		placed := sliceutil.Filter(alike, (*record.Result).HasStandardScope)
+		known := sliceutil.Distinct(sliceutil.Map(placed, func(r *record.Result) grouping { return groupingOf(r, r.Scope) }))
+		if len(known) != 1 {
+			continue
+		}
+		for _, r := range sliceutil.Filter(alike, isUnplaced) {
+			r.Scope = known[0].scope
 		}
 	}
 }

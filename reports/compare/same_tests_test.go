@@ -71,6 +71,7 @@ func TestALogMatchesOnlyTheScopeWithItsGroups(t *testing.T) {
 		"all ranks":       {records{taking(9, asLog, grouped("global", 2, 1, 4))}, ofTwoNodes, "[global 3]"},
 		"two splits":      {records{split(1), split(2)}, ofTwoNodes, "[cross 2 intra 1]"},
 		"one node":        {records{taking(9, asLog, grouped("intra", 1, 1, 8))}, ofOneNode, "[intra 1]"},
+		"no devices":      {records{taking(9, asLog, grouped("", 0, 1, 4))}, ofTwoNodes, "[global 3]"},
 		"another run":     {records{taking(9, asTwin, grouped("global", 1, 1, 8))}, ofOneNode, "[global 3]"},
 		"a series of two": {logs, series, "[global 3 intra 1]"},
 	} {
