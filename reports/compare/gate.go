@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,7 +39,7 @@ func ApplyGate(c *Comparison, by float64) Gate {
 		g.Undecided, end.Verdict = untested, record.Unknown
 	case losses != nil:
 		why := fmt.Sprintf("noise keeps a median loss above %s from being significant: %s", textfmt.Percent(threshold), textfmt.Some(losses))
-		g.leaveUndecided(why, cmp.Or(c.causeAdvice(c.outcomes()), "add launches: "+c.noiseAdvice()))
+		g.leaveUndecided(why, "add launches: "+c.noiseAdvice())
 	default:
 		g.Hidden = c.hiddenLossText(threshold)
 		end.Note = joinClauses(g.Hidden, end.Note)

@@ -17,12 +17,13 @@ const largeLoss = -0.5
 // 30 µs for -g 8, and a wait after each collective costs less.
 const maxMethodCost = 100e-6
 
-// largeLosses returns the rows in which a variant lost half of its speed or more. More ranks may lower the speed for good reason.
+// largeLosses returns the rows in which a variant lost half of its speed or more, unless a test took that for noise.
+// More ranks may lower the speed for good reason.
 func (c *Comparison) largeLosses(side int) []*Row {
 	rows := c.commonRows(side)
 	lost := sliceutil.Filter(rows, func(r *Row) bool {
 		x := &r.Cells[side]
-		return *x.Change <= largeLoss && x.Verdict != Guessed
+		return *x.Change <= largeLoss && x.Verdict != Guessed && !x.isInsignificant()
 	})
 	if c.hasJob || c.differsFromBaseline(side, "ranks") || len(lost) == 1 && isOutlier(lost[0], rows, side) {
 		return nil

@@ -7,6 +7,14 @@ import (
 	"busbw/reports/record"
 )
 
+func TestNoiseIsNoLargeLoss(t *testing.T) {
+	sides := []Side{{"A", launchesAt("a", 1<<20, 1, 2, 9, 10, 11, 12)}, {"B", launchesAt("b", 1<<20, 1, 2, 3, 4, 11, 12)}}
+	got := mustCompare(t, sides, CompareOptions{})
+	if change, next := *got.Rows[0].Cells[1].Change, got.Conclude().Next; change > largeLoss || next != got.noiseAdvice() {
+		t.Errorf("a change of %g leads to %q; want a large loss, and more launches", change, next)
+	}
+}
+
 func TestALargeLossLeadsToItsCause(t *testing.T) {
 	const repeat = "collect"
 	takes := func(factor float64) recordEdit { return func(r *record.Result) { r.Seconds[0] *= factor } }
