@@ -280,6 +280,9 @@ func (k *Comm) Queue(ctx context.Context, c Call, stream unsafe.Pointer) error {
 	t, o := C.int(dtypes[c.Dtype].id), C.int(redops[c.Redop].id)
 	all, block := C.size_t(c.Count), c.Count/int64(k.n)
 	b, st := C.size_t(block), C.nccl_stream(stream)
+	if block == 0 && (c.Op == collectives.Gather || c.Op == collectives.Scatter) {
+		return nil // nccl-tests makes no call either
+	}
 	isExchange := c.Op == collectives.AllToAll || c.Op == collectives.Gather || c.Op == collectives.Scatter
 	if isExchange && !k.hasExchanges {
 		return k.queueGroup(ctx, c, block, t, st)

@@ -56,5 +56,9 @@ func (k *rank) boundQueue(c *activeCase, abort *collectives.Abort, i, total int)
 	if stamp == 1 {
 		return nil
 	}
-	return k.awaitStamp(c, abort, stamp-1)
+	if err := k.awaitStamp(c, abort, stamp-1); err != nil {
+		return err
+	}
+	k.finished.Store(k.arrived.Load() - stampInterval) // so that a slow batch is not taken for a hang
+	return nil
 }

@@ -65,6 +65,9 @@ func ncclTestsRow(op string, asked int64, ranks, iterations int) (bytes int64, s
 		perCall = asked / int64(ranks) / 16 * 16
 		bytes = perCall * int64(ranks)
 	}
+	if bytes == 0 && (op == "gather" || op == "scatter") { // their RunColl returns at once
+		return 0, 0
+	}
 	n := float64(iterations)
 	return bytes, (launch + start + n*(latency+float64(perCall)/bytesPerSecond) + seen) / n
 }
@@ -83,7 +86,7 @@ func TestTimesOfNCCLTests(t *testing.T) {
 		}
 		for _, r := range all {
 			bytes, seconds := ncclTestsRow(r.Op, r.RequestedBytes(), ranks, 20)
-			if r.Bytes != bytes || len(r.Seconds) != 1 || r.Batch != 20 || !r.EndsOnly || math.Abs(r.Seconds[0]/seconds-1) > 0.06 {
+			if r.Bytes != bytes || len(r.Seconds) != 1 || r.Batch != 20 || !r.EndsOnly || math.Abs(r.Seconds[0]-seconds) > 0.06*seconds {
 				t.Errorf("%s of %d B %s, %d ranks: %d B in %g s, a batch of %d; want %d B in %g s",
 					r.Op, r.RequestedBytes(), r.Placement(), ranks, r.Bytes, r.Seconds, r.Batch, bytes, seconds)
 			}
