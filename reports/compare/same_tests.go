@@ -81,8 +81,7 @@ func alignScopes(sides []Side) {
 	}
 }
 
-// fillScopes gives a log that does not list all its devices the scope of another side's only group of as many ranks. The JSON
-// report of nccl-tests lists one device for each process.
+// fillScopes gives a log that does not list all its devices the scope of another side's only group of as many ranks.
 func fillScopes(sides []Side) {
 	type communicator struct {
 		op    string

@@ -514,3 +514,13 @@ func TestAnImportRecordsItsThreadsAndGPUs(t *testing.T) {
 		t.Errorf("a log without a banner has the layout %q", records[0].RankLayout())
 	}
 }
+
+// The numbers of a broadcast do not show its ranks.
+func TestAJSONReportListsOneDeviceOfEachProcess(t *testing.T) {
+	_, records := importText(t, `{"args":["broadcast_perf"],"config":{"nthreads":2,"ngpus":4,"iterations":20,"devices":[`+
+		`{"rank":0,"hostname":"a"},{"rank":8,"hostname":"b"}]},"results":[{"size":1048576,"count":262144,"type":"float",`+
+		`"redop":"none","root":"0","out_of_place":{"time":100,"alg_bw":10.48576,"bus_bw":10.48576,"nwrong":0}}]}`)
+	if r := records[0]; r.Ranks != 16 || r.Nodes != 2 || r.Scope != record.GlobalScope {
+		t.Errorf("%d ranks on %d nodes in scope %q, want 16 on 2 in global", r.Ranks, r.Nodes, r.Scope)
+	}
+}

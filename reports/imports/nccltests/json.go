@@ -300,6 +300,31 @@ func (j *report) blockingMode() string {
 	return map[string]string{"1": record.BarrierTimed, "2": record.Blocking, "true": record.Blocking, "3": record.Barrier}[z]
 }
 
+// maxProcessRanks bounds the ranks for which one listed device stands.
+const maxProcessRanks = 64
+
+// allDevices returns a device for each rank. nccl-tests lists only the first of each process (writeDeviceReport in src/util.cu).
+func (c *reportConfig) allDevices() (all []device) {
+	each := int64(1)
+	if min(c.Threads, c.GPUs) >= 1 && max(c.Threads, c.GPUs) <= maxProcessRanks && c.Threads*c.GPUs <= maxProcessRanks {
+		each = c.Threads * c.GPUs
+	}
+	for _, d := range c.Devices {
+		if d.Rank%each != 0 { // this version lists them all
+			each = 1
+		}
+	}
+	for _, d := range c.Devices {
+		for i := range each {
+			if len(all) < parser.MaxRanks && d.Rank >= 0 && d.Rank < parser.MaxRanks-i {
+				all = append(all, device{rank: d.Rank + i, group: d.Group, pid: d.Pid, index: d.Device + i,
+					host: strings.TrimSpace(d.Hostname), bus: d.Hex, name: d.Info})
+			}
+		}
+	}
+	return all
+}
+
 // emit converts the report into a block, as if it had been text, and emits that.
 func (j *report) emit(s *parser.Sink, cut bool) {
 	if !j.hasConfig && len(j.rows) == 0 {
@@ -327,12 +352,7 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 		if m := busbwHeader.FindStringSubmatch(c.Busbw); m != nil {
 			blk.busbwHeader = m[1:]
 		}
-		for _, d := range c.Devices {
-			if len(blk.devices) < parser.MaxRanks && d.Rank >= 0 && d.Rank < parser.MaxRanks {
-				blk.devices = append(blk.devices, device{rank: d.Rank, group: d.Group, pid: d.Pid, index: d.Device,
-					host: strings.TrimSpace(d.Hostname), bus: d.Hex, name: d.Info})
-			}
-		}
+		blk.devices = c.allDevices()
 	}
 	blk.op, blk.rows, blk.validations, blk.averages, blk.err = j.op, j.rows, j.validations, j.averages, j.err
 	job.began = j.began
