@@ -27,7 +27,7 @@ func allowedImports() map[string]string {
 		"coordinator/slurm":       "coordinator/cluster",
 		"coordinator/cluster":     "",
 		"coordinator/settings":    "coordinator/document reports/record",
-		"coordinator/accept":      "coordinator/profile reports/render",
+		"coordinator/accept":      "coordinator/profile reports/render reports/nccllog",
 		"coordinator/fleet":       "coordinator/profile",
 		"coordinator/profile":     "coordinator/document coordinator/pairs",
 		"coordinator/drift":       "coordinator/pairs",
