@@ -74,6 +74,9 @@ func (b *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.
 		r.Algorithm, r.Link = "rc", record.LinkVerbs
 		if t.LineGBps != nil && *t.LineGBps > 0 && !math.IsInf(*t.LineGBps, 0) {
 			r.Limit = &record.Limit{Name: record.LineRateLimit, GBps: *t.LineGBps, How: "port rate reported by the kernel"}
+			if !r.InGPU() {
+				t.Wiring = t.Wiring.InHostMemory()
+			}
 			if line := record.LineRateOf([]record.WiredPort{{GBps: *t.LineGBps, Wiring: t.Wiring}}); line.NarrowedBy != "" {
 				r.Limit.Line = line
 			}

@@ -26,6 +26,15 @@ func wiredPorts(rails []launch.Rail, mtu int) (ports []record.WiredPort) {
 	return ports
 }
 
+// inMemory returns a rail with the wiring that counts for a test in GPU memory, or else in host memory.
+func inMemory(rail launch.Rail, inGPU bool) launch.Rail {
+	if !inGPU {
+		rail.Wiring = rail.Wiring.InHostMemory()
+		rail.Members = sliceutil.Map(rail.Members, func(member launch.Rail) launch.Rail { return inMemory(member, inGPU) })
+	}
+	return rail
+}
+
 // lineRates returns the line rate of some RDMA ports of each node.
 func lineRates(nodes []launch.OpenReply, ports func(launch.RDMA) []launch.Rail, mtu int) []record.LineRate {
 	return sliceutil.Map(nodes, func(n launch.OpenReply) record.LineRate { return record.LineRateOf(wiredPorts(ports(n.RDMA), mtu)) })

@@ -178,7 +178,7 @@ func (p *LinkTester) addGPUEnd(r *record.Result, node int, wrong *int64) {
 }
 
 func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes) record.Result {
-	a, b := p.rails[ab[0]], p.rails[ab[1]]
+	a, b := inMemory(p.rails[ab[0]], p.GPU != nil), inMemory(p.rails[ab[1]], p.GPU != nil)
 	r := record.Result{
 		Format: record.Format, Run: p.Run, Verb: record.LinkVerb, Op: t.Kind, Algorithm: "rc",
 		Engine: record.NativeEngine, Scope: record.CrossScope, Link: record.LinkVerbs, Memory: record.MemoryHost,

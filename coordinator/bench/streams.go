@@ -304,7 +304,7 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record
 	res.Link, res.Verbs, res.Effective = record.LinkVerbs, s.verbsOf(c), mergeEffective(nil, s.defaults.effective)
 	res.Notes = slices.Concat(s.notes, t.Warnings, s.quota.plain)
 	res.Gaps = s.gaps.With(t.gaps)
-	res.Limit = t.lineRate(c.pairs)
+	res.Limit = t.lineRate(c.pairs, inGPU)
 	if !inGPU {
 		res.Memory = record.MemoryHost
 	} else if len(t.ends.methods) > 0 {
@@ -317,15 +317,16 @@ func (t *PairTester) newStreamResult(c Case, begun time.Time, inGPU bool) record
 }
 
 // lineRate returns the payload rate of the fastest of the pairs' links, or nil if no rate is known.
-func (t *PairTester) lineRate(pairs []record.Pair) (limit *record.Limit) {
+func (t *PairTester) lineRate(pairs []record.Pair, inGPU bool) (limit *record.Limit) {
+	railOf := func(node, rail int) launch.Rail { return inMemory(t.bench.railOf(node, rail), inGPU) }
 	busy := map[int][]launch.Rail{} // by node
 	for _, p := range pairs {
-		busy[p.A] = append(busy[p.A], t.bench.railOf(p.A, p.Rail))
-		busy[p.B] = append(busy[p.B], t.bench.railOf(p.B, p.Rail))
+		busy[p.A] = append(busy[p.A], railOf(p.A, p.Rail))
+		busy[p.B] = append(busy[p.B], railOf(p.B, p.Rail))
 	}
 	var widest record.LineRate
 	for _, p := range pairs {
-		a, b := t.bench.railOf(p.A, p.Rail), t.bench.railOf(p.B, p.Rail)
+		a, b := railOf(p.A, p.Rail), railOf(p.B, p.Rail)
 		l := linkLimit(a, b, busy[p.A], busy[p.B])
 		if l == nil {
 			continue

@@ -158,7 +158,8 @@ func typicalNetwork(all []record.Network) record.Network {
 	n := typical(all, totalGbps)
 	path := typical(all, func(n record.Network) float64 { return cmp.Or(n.PathGbps, math.Inf(1)) })
 	n.PathGbps, n.TrainedDown = path.PathGbps, path.TrainedDown
-	n.HostGbps = typical(all, func(n record.Network) float64 { return cmp.Or(n.HostGbps, math.Inf(1)) }).HostGbps
+	host := typical(all, func(n record.Network) float64 { return cmp.Or(n.HostGbps, math.Inf(1)) })
+	n.HostGbps, n.HostCards = host.HostGbps, host.HostCards
 	return n
 }
 
@@ -193,7 +194,8 @@ func networkOf(t *record.Topology, downOnAll []string) record.Network {
 		}
 		n := portOf(x)
 		n.Ports = int(math.Round(float64(len(devices)) * *x.Gbps / n.Gbps))
-		n.Cards, n.HostGbps = len(cards), hostPathGbps(t, x, devices)
+		n.Cards = len(cards)
+		n.HostGbps, n.HostCards = hostPath(t, x, devices)
 		working = append(working, n)
 	}
 	return typicalNetwork(working)
@@ -228,17 +230,14 @@ func portOf(x record.NIC) record.Network {
 	return n
 }
 
-// hostPathGbps returns what PCIe carries between a NIC and host memory while all data NICs work, or 0 if that is unknown.
-func hostPathGbps(t *record.Topology, x record.NIC, data []record.NIC) float64 {
-	if x.PCIeGen == nil || x.PCIeWidth == nil {
-		return 0
-	}
-	gbps := hardware.SlotGbps(*x.PCIeGen, *x.PCIeWidth)
-	if x.PathGbps == 0 && gbps < hardware.SlotGbps(5, 16) { // a hypervisor may have invented it
-		return 0
+// hostPath returns what PCIe carries between a NIC and host memory while all data NICs work, or 0 if that is unknown. sharers is the
+// number of cards that divide the narrowest link, or 0 if the NIC has it alone.
+func hostPath(t *record.Topology, x record.NIC, data []record.NIC) (gbps float64, sharers int) {
+	if gbps = cmp.Or(x.HostGbps, ownLinkGbps(x)); gbps == 0 {
+		return 0, 0
 	}
 	for _, s := range t.Shared {
-		if s.GBps == nil || !slices.Contains(s.Devices, x.Name) {
+		if !slices.Contains(s.Devices, x.Name) {
 			continue
 		}
 		cards := map[string]bool{}
@@ -247,7 +246,28 @@ func hostPathGbps(t *record.Topology, x record.NIC, data []record.NIC) float64 {
 				cards[record.Device{PCI: other.PCI}.Card()] = true
 			}
 		}
-		gbps = min(gbps, math.Round(8**s.GBps*hardware.PCIeEfficiency/float64(len(cards))))
+		link := s.HostGbps
+		if link == 0 && s.GBps != nil {
+			link = 8 * *s.GBps * hardware.PCIeEfficiency
+		}
+		if part := math.Round(link / float64(len(cards))); part > 0 && part < gbps {
+			if gbps = part; len(cards) > 1 && s.HostGbps > 0 {
+				sharers = len(cards)
+			}
+		}
+	}
+	return gbps, sharers
+}
+
+// ownLinkGbps returns what a NIC's own link carries as it has trained, or 0 if that is unknown. Of a virtual machine, and from
+// earlier releases, no more is known.
+func ownLinkGbps(x record.NIC) float64 {
+	if x.PCIeGen == nil || x.PCIeWidth == nil {
+		return 0
+	}
+	gbps := hardware.SlotGbps(*x.PCIeGen, *x.PCIeWidth)
+	if x.PathGbps == 0 && gbps < hardware.SlotGbps(5, 16) { // a hypervisor may have invented it
+		return 0
 	}
 	return gbps
 }

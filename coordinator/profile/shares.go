@@ -263,7 +263,7 @@ func (p *Profile) networkFor(found record.Network) record.Network {
 	n.Link = cmp.Or(least.Link, n.Link)
 	if p.PCIe != nil {
 		slot := hardware.SlotGbps(p.PCIe.Gen, p.PCIe.Width)
-		n.HostGbps = max(n.HostGbps, slot)
+		n.HostGbps = max(n.HostGbps, math.Round(slot/float64(max(1, n.HostCards))))
 		if n.PathGbps > 0 {
 			n.PathGbps = max(n.PathGbps, slot)
 		}

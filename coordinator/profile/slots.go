@@ -33,7 +33,8 @@ func slotsOf(nodes []record.Topology, downOnAll []string) (slots []record.NICSlo
 	for i := range nodes {
 		data := dataNICs(&nodes[i], downOnAll)
 		for _, x := range sliceutil.Filter(data, func(x record.NIC) bool { return x.Works() && x.PathGbps > 0 }) {
-			s := record.NICSlot{NIC: x.Name, PathGbps: portOf(x).PathGbps, HostGbps: hostPathGbps(&nodes[i], x, data)}
+			s := record.NICSlot{NIC: x.Name, PathGbps: portOf(x).PathGbps}
+			s.HostGbps, _ = hostPath(&nodes[i], x, data)
 			fastest.PathGbps, fastest.HostGbps = max(fastest.PathGbps, s.PathGbps), max(fastest.HostGbps, s.HostGbps)
 			if x.TrainedDown {
 				trainedDown = append(trainedDown, x.Name)

@@ -71,6 +71,9 @@ const (
 // Registering is the State of a failure that may end when a GPU has registered with its NVLink fabric.
 const Registering = "registering"
 
+// IdleFunction is the State of a failure that ends when a virtual function is brought up. Its uplinks have a link.
+const IdleFunction = "idle function"
+
 // ByDesign is the State of a warning about a limit with which the machine was built or installed. Nothing is broken.
 const ByDesign = "by-design"
 

@@ -47,6 +47,17 @@ type Wiring struct {
 	Card     string  `json:"card,omitempty"`          // equal for the ports in one slot
 	SlotGBps float64 `json:"slot_gb_per_s,omitempty"` // the data for which that slot is built
 	Cable    string  `json:"cable,omitempty"`         // the name of the first port with the same cable, if that is another
+
+	HostLink string  `json:"host_link,omitempty"`     // equal for the ports whose narrowest PCIe link to the CPU is the same
+	HostGBps float64 `json:"host_gb_per_s,omitempty"` // the data for which that link is built
+}
+
+// InHostMemory returns the wiring for a test in host memory, in which the narrowest link to the CPU counts as the slot.
+func (w Wiring) InHostMemory() Wiring {
+	if w.HostGBps > 0 {
+		w.Card, w.SlotGBps = w.HostLink, w.HostGBps
+	}
+	return w
 }
 
 // A WiredPort is an RDMA port or a network interface.

@@ -14,6 +14,8 @@ type Network struct {
 	PathGbps float64 `json:"path_gbps,omitempty"` // data that PCIe carries between an adapter and its GPU
 	HostGbps float64 `json:"host_gbps,omitempty"` // the same for host memory
 
+	HostCards int `json:"host_cards,omitempty"` // adapters that divide the link of HostGbps among them, if there are several
+
 	TrainedDown bool `json:"trained_down,omitempty"` // the links of PathGbps are built for more
 }
 

@@ -82,11 +82,17 @@ type NIC struct {
 	MaxGbps float64 `json:"max_gbps,omitempty"` // highest port rate of its chip, of which slower models may exist
 	// WasInUse means that a data port of it is down, but has an address or has had a link.
 	WasInUse bool `json:"was_in_use,omitempty"`
+	// IdleGbps is the rate of the uplinks of a virtual function that is only administratively down.
+	IdleGbps float64 `json:"idle_gbps,omitempty"`
 	// PathGbps is the raw rate of the slowest PCIe link on the way to its nearest GPU, or else to the CPU. The functions
 	// of a card share it.
 	PathGbps float64 `json:"pcie_path_gbps,omitempty"`
 	// TrainedDown means that the links on that way are built for more.
 	TrainedDown bool `json:"pcie_trained_down,omitempty"`
+	// HostGbps is the data for which the PCIe links to the CPU are built. It is absent in a virtual machine, and before release 0.13.
+	HostGbps float64 `json:"pcie_host_gbps,omitempty"`
+	// DataDirect is the PCI address of its data-direct function, if it has one and that is known.
+	DataDirect string `json:"data_direct,omitempty"`
 }
 
 // NICRole is what a NIC is used for.
@@ -133,6 +139,8 @@ type Affinity struct {
 	CPUs string `json:"cpus,omitempty"` // for its rank's threads, as a kernel list
 	NICs []int  `json:"nics,omitempty"` // indices in Topology.NICs; the first is the one to use
 	Path string `json:"path,omitempty"` // from the GPU to these NICs
+	// Undecided means that the GPU's data-direct function belongs to one of these NICs, but it is unknown to which.
+	Undecided bool `json:"undecided,omitempty"`
 }
 
 // SharedPCIePort is a PCIe port through which several devices send.
@@ -142,6 +150,8 @@ type SharedPCIePort struct {
 	GBps    *float64 `json:"gb_per_s,omitempty"` // of its upstream link, per direction
 	Gen     int      `json:"gen,omitempty"`
 	Lanes   int      `json:"lanes,omitempty"`
+
+	HostGbps float64 `json:"host_gbps,omitempty"` // as in NIC
 }
 
 // MaxDevices bounds the devices of a topology. It is far above any machine.

@@ -63,10 +63,16 @@ func SetRoles(t *record.Topology, root fs.FS, list string) {
 		}
 		if !guest { // a hypervisor invents its links
 			n.PathGbps, n.TrainedDown = pathGbps(root, PhysicalFunction(root, h.PCI), t.GPUs)
+			n.HostGbps = SlotGbps(root, h.PCI, "")
 		}
 		setPorts(n, h)
 		isLost := func(r rdma.Rail) bool { return isOwn(r) && !r.Port.HasLink() && r.WasInUse(root) }
 		n.WasInUse = slices.ContainsFunc(ports.Data, isLost)
+	}
+	for i := range t.Shared {
+		if !guest {
+			t.Shared[i].HostGbps = SlotGbps(root, t.Shared[i].Port, "")
+		}
 	}
 	pairAndJudge(t, root)
 }

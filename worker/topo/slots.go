@@ -22,15 +22,22 @@ func SlotGbps(root fs.FS, address, peer string) float64 {
 
 // builtGBps returns the rate of the slowest link from d up through bridges, at the most that both its ends support.
 func builtGBps(root fs.FS, d Device, bridges []string) float64 {
-	slowest, below := d.Max.GBps(), d.Max
+	_, gbps := narrowestLink(root, d, bridges)
+	return gbps
+}
+
+// narrowestLink is like builtGBps, and also returns the bridge above that link. Of equal links it takes the one nearest to the CPU,
+// which most devices share.
+func narrowestLink(root fs.FS, d Device, bridges []string) (bridge string, gbps float64) {
+	gbps, below := d.Max.GBps(), d.Max
 	for i := len(bridges) - 1; i >= 0; i -= 2 { // every second bridge is a downstream port
 		above := ReadDevice(root, bridges[i]).Max
-		if link := (Link{min(below.GTs, above.GTs), min(below.Lanes, above.Lanes)}); link.GBps() > 0 {
-			slowest = min(slowest, link.GBps())
+		if link := (Link{min(below.GTs, above.GTs), min(below.Lanes, above.Lanes)}); link.GBps() > 0 && link.GBps() <= gbps {
+			bridge, gbps = bridges[i], link.GBps()
 		}
 		if i > 0 {
 			below = ReadDevice(root, bridges[i-1]).Max
 		}
 	}
-	return slowest
+	return bridge, gbps
 }

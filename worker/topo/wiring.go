@@ -17,10 +17,11 @@ import (
 
 // Wiring knows the slots and cables of a machine's ports.
 type Wiring struct {
-	root       fs.FS
-	hasSlots   bool       // the PCIe links are real, and all data of a NIC passes its own
-	gpuBridges [][]string // of each GPU
-	ports      []cableEnd
+	root          fs.FS
+	isGuest       bool       // the PCIe links are invented
+	hasDataDirect bool       // the data of GPUs does not pass the NICs' own links
+	gpuBridges    [][]string // of each GPU
+	ports         []cableEnd
 }
 
 // cableEnd holds what identifies the cable of an RDMA port. What is unknown is zero.
@@ -34,14 +35,14 @@ type cableEnd struct {
 
 // ReadWiring reads a machine. What cannot be read narrows no rate.
 func ReadWiring(root fs.FS) *Wiring {
-	w := &Wiring{root: root, hasSlots: !IsGuest(root)}
+	w := &Wiring{root: root, isGuest: IsGuest(root)}
 	addresses, _ := Addresses(root)
 	for _, address := range addresses {
 		switch d := readIdentity(root, address); {
 		case d.IsGPU():
 			w.gpuBridges = append(w.gpuBridges, d.Bridges())
 		case d.IsDataDirect():
-			w.hasSlots = false
+			w.hasDataDirect = true
 		}
 	}
 	hcas, _ := rdma.Devices(root)
@@ -81,6 +82,7 @@ func (w *Wiring) OfPort(name string) record.Wiring {
 		return record.Wiring{}
 	}
 	wiring := w.slotOf(w.ports[at].function)
+	wiring.HostLink, wiring.HostGBps = w.hostLinkOf(w.ports[at].function)
 	if first := slices.IndexFunc(w.ports[:at], w.ports[at].sharesCable); first >= 0 {
 		wiring.Cable = w.ports[first].name
 	}
@@ -93,10 +95,20 @@ func (w *Wiring) OfInterface(name string) record.Wiring {
 	return w.slotOf(PhysicalFunction(w.root, path.Base(to)))
 }
 
+// hostLinkOf returns the narrowest link between a NIC and the CPU, and the data for which it is built.
+func (w *Wiring) hostLinkOf(address string) (name string, gbps float64) {
+	nic := ReadDevice(w.root, address)
+	bridge, raw := narrowestLink(w.root, nic, nic.Bridges())
+	if w.isGuest || raw == 0 {
+		return "", 0
+	}
+	return cmp.Or(bridge, record.Device{PCI: address}.Card()), raw * hardware.PCIeEfficiency
+}
+
 // slotOf returns what the links above a NIC are built for. Those above a switch that it shares with a GPU do not count, because
 // GPUDirect does not use them; nor does the GPU's own link.
 func (w *Wiring) slotOf(address string) record.Wiring {
-	if !w.hasSlots {
+	if w.isGuest || w.hasDataDirect {
 		return record.Wiring{}
 	}
 	nic := ReadDevice(w.root, address)

@@ -84,7 +84,7 @@ func TestWiring(t *testing.T) {
 		if got := record.LineRateOf([]record.WiredPort{a, b, a}); math.Abs(got.GBps-c.gbps) > 0.01 || got.NarrowedBy != c.by {
 			t.Errorf("%s: %+v, expected %g GB/s by %q", name, got, c.gbps, c.by)
 		}
-		if got := w.OfInterface("a"); got != a.Wiring {
+		if got := w.OfInterface("a"); got.Card != a.Card || got.SlotGBps != a.SlotGBps {
 			t.Errorf("%s: the interface has %+v, and its port %+v", name, got, a.Wiring)
 		}
 	}
