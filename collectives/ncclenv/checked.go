@@ -14,6 +14,7 @@ const (
 	CheckedAddrRange
 	CheckedRoCEVersion
 	CheckedIBDisable
+	CheckedDataDirect
 )
 
 // CheckedNames returns the name of each Checked variable.
@@ -27,6 +28,7 @@ func CheckedNames() []string {
 		CheckedAddrRange:   "NCCL_IB_ADDR_RANGE",
 		CheckedRoCEVersion: "NCCL_IB_ROCE_VERSION_NUM",
 		CheckedIBDisable:   IBDisableName,
+		CheckedDataDirect:  "NCCL_IB_DATA_DIRECT",
 	}
 }
 

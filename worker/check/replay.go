@@ -51,6 +51,8 @@ type recordedInputs struct {
 	NoProbes  string                   `json:"no_probes,omitempty"`
 	Ethtool   map[string]rdma.Counters `json:"ethtool,omitempty"`
 	KernelLog []string                 `json:"kernel_log,omitempty"` // absent if the kernel's buffer was not readable
+
+	DataDirect map[string]string `json:"data_direct,omitempty"`
 }
 
 // recordedRights says how the node read what only root may read.
@@ -65,7 +67,7 @@ func (r *Recording) inputs() recordedInputs {
 	o := r.opts
 	in := recordedInputs{Format: inputsFormat, Time: o.now, Variables: o.Settings, Ranks: o.Ranks, DataInterface: o.DataInterface,
 		InheritedMemlock: o.InheritedMemlock, GPUs: r.node.GPUs, NoGPUs: r.node.NoGPUs, CUDA: o.GPUList, Probes: o.Probes,
-		NoProbes: o.NoProbes, KernelLog: slices.Collect(strings.Lines(o.KernelLog))}
+		NoProbes: o.NoProbes, KernelLog: slices.Collect(strings.Lines(o.KernelLog)), DataDirect: r.node.DataDirect}
 	if p := o.privileged; p != nil {
 		in.Rights = &recordedRights{Access: p.access, IsRoot: p.isRoot, LogError: errorText(p.logErr), ConfigError: errorText(p.configErr)}
 	}
@@ -172,7 +174,7 @@ func replay(name string, files fs.FS) (*node.Node, Options, error) {
 	if !in.NoLinks && !hasLinks(files) {
 		return nil, Options{}, errLostLinks
 	}
-	return &node.Node{Name: name, Root: in.Replay(files), GPUs: in.GPUs, NoGPUs: in.NoGPUs}, in.options(), nil
+	return &node.Node{Name: name, Root: in.Replay(files), GPUs: in.GPUs, NoGPUs: in.NoGPUs, DataDirect: in.DataDirect}, in.options(), nil
 }
 
 // Bounds on a stranger's inputs. No real machine comes close.

@@ -37,6 +37,8 @@ type Node struct {
 	NoGPUs string       // why GPUs is incomplete; "" if it is complete, even if empty
 	ReadAt time.Time    // when Local had the answer of the GPU driver
 	Hold   *Hold        // what kept the driver open at that time; may be nil
+
+	DataDirect map[string]string // see topo.LocateDataDirect; nil if unknown, as in a copy of the files
 }
 
 // Read reads the machine whose root file system is dir. For "/" it queries the GPU driver in this process; see This
@@ -45,6 +47,7 @@ func Read(name, dir string) (*Node, error) {
 	if dir = filepath.Clean(dir); dir == "/" {
 		n := &Node{Name: name, Root: os.DirFS("/")}
 		n.GPUs, n.NoGPUs = LocalGPUs(n.Root)
+		n.DataDirect = topo.LocateDataDirect(n.Root)
 		return n, nil
 	}
 	files, err := OpenCopy(dir)
@@ -112,6 +115,9 @@ func (n *Node) Topology() record.Topology { return n.TopologyWith(nil) }
 func (n *Node) TopologyWith(settings map[string]string) record.Topology {
 	t := topo.Read(n.Name, n.Root, n.GPUs, n.NoGPUs)
 	topo.SetRoles(&t, n.Root, n.NCCLValue(settings, ncclenv.CheckedHCA))
+	if n.NCCLValue(settings, ncclenv.CheckedDataDirect) != "0" {
+		topo.PairByDataDirect(&t, n.Root, n.DataDirect)
+	}
 	gpus := sliceutil.Map(n.GPUs, func(g record.GPU) string { return g.Name })
 	t.Inventory = Inventory(n.Root, gpus)
 	identify(n.Root, &t)
@@ -215,12 +221,15 @@ const GPUsVerb = "gpus"
 type gpuReply struct {
 	GPUs   []record.GPU `json:"gpus"`
 	NoGPUs string       `json:"no_gpus,omitempty"`
+
+	DataDirect map[string]string `json:"data_direct,omitempty"`
 }
 
 // PrintGPUs queries this machine's GPU driver and prints the result as one line of JSON.
 func PrintGPUs(out io.Writer) error {
 	var a gpuReply
 	a.GPUs, a.NoGPUs = LocalGPUs(os.DirFS("/"))
+	a.DataDirect = topo.LocateDataDirect(os.DirFS("/"))
 	return json.NewEncoder(out).Encode(a)
 }
 
@@ -249,7 +258,7 @@ func Local(ctx context.Context, name string, runner []string, timeout time.Durat
 			n.NoGPUs = fmt.Sprintf("the GPU driver query printed invalid output: %v", err)
 		}
 	}
-	n.GPUs, n.ReadAt = got.GPUs, time.Now()
+	n.GPUs, n.DataDirect, n.ReadAt = got.GPUs, got.DataDirect, time.Now()
 	if n.NoGPUs == "" {
 		n.NoGPUs = got.NoGPUs
 	} else if files, err := topo.OwnGPUs(n.Root); err == nil {

@@ -24,7 +24,9 @@ type description struct {
 	MadeUp        string `yaml:"made_up"`         // what the sources do not show
 	Profile       string // the built-in profile for this hardware, if there is one
 	Guest         bool
-	Bridges       struct{ Gen, Lanes int } // the link of every bridge, if a hypervisor invents it
+	Bridges       describedLink            // the link of every bridge, if a hypervisor invents it
+	Uplinks       map[string]describedLink // to the CPU, by the name of a switch; by default, as fast as its devices
+	HostGbps      float64                  `yaml:"host_gbps"` // what the links between a data NIC and the CPU carry, if a source shows them
 	LineGbps      float64                  `yaml:"line_gbps"`
 	Excused       map[string]string        // the cases of TestRealMachines that one node cannot decide, with the reason
 
@@ -33,6 +35,8 @@ type description struct {
 	Cards map[string]describedCard
 	NICs  []describedNIC
 }
+
+type describedLink struct{ Gen, Lanes int }
 
 type describedGPU struct {
 	Product              string
@@ -147,9 +151,12 @@ func (t pciTree) place(p position, gen, lanes int) string {
 				at = "sys/devices/pci" + bus
 			}
 			t.bridges[key] = path.Join(at, bus+":00.0")
-			link := struct{ Gen, Lanes int }{max(gen, t.d.GPU.Gen), 16}
+			link := describedLink{max(gen, t.d.GPU.Gen), 16}
 			if i == len(names)-1 {
 				link.Gen, link.Lanes = gen, lanes
+			}
+			if top, _, _ := strings.Cut(p.Switches, "/"); i < 2 { // the root port and the first upstream port
+				link = cmp.Or(t.d.Uplinks[top], link)
 			}
 			link = cmp.Or(t.d.Bridges, link)
 			t.m.addFunction(t.bridges[key], 0x1000, 0xc030, 0x060400, p.NUMA, link.Gen, link.Lanes)

@@ -32,6 +32,9 @@ func (m *Machine) addHost(n int) {
 	if m.Guest {
 		flags += " hypervisor"
 	}
+	if m.Guest && m.CPU.Model == "" { // arm64 has no such flag; the name is Hyper-V's
+		m.Put("sys/class/dmi/id/product_name", "Virtual Machine")
+	}
 	var cpuinfo strings.Builder
 	for c := range cpus {
 		fmt.Fprintf(&cpuinfo, "processor\t: %d\n", c)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
@@ -67,24 +66,9 @@ func (r *runner) readTopology() gpuTopology {
 	cpu, _ := fs.ReadFile(r.root, "proc/cpuinfo") // if unreadable, the rule for other vendors applies
 	n.amd = bytes.Contains(cpu, []byte("AuthenticAMD"))
 	for _, port := range slices.Concat(r.opened.get()...) {
-		n.addDataDirect(r.root, port.Rail.HCA)
+		topo.ShortenPaths(n.t, r.root, port.Rail.HCA.Name, port.Rail.HCA.DataDirect)
 	}
 	return n
-}
-
-// addDataDirect shortens the paths to a NIC to those to its data-direct function, if it has one.
-func (n gpuTopology) addDataDirect(root fs.FS, h rdma.HCA) {
-	d := slices.IndexFunc(n.t.NICs, func(x record.NIC) bool { return x.Name == h.Name })
-	if d < 0 || h.DataDirect == "" {
-		return
-	}
-	function := topo.ReadDevice(root, h.DataDirect)
-	for i, g := range n.t.GPUs {
-		known := &n.t.Paths[i][len(n.t.GPUs)+d]
-		if path := topo.Distance(topo.ReadDevice(root, g.PCI), function); pathRank(path) < pathRank(*known) {
-			*known = path
-		}
-	}
 }
 
 // p2pLevel returns the maximum distance for peer access, and where it comes from. NCCL's default is PXB, which

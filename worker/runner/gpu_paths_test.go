@@ -233,7 +233,7 @@ func TestDataDirectShortensPaths(t *testing.T) {
 		n := gpuTopology{t: twoGPUTopology("", "")}
 		n.t.NICs = append(n.t.NICs, record.NIC{Name: "mlx5_1"})
 		n.t.Paths = [][]string{{"X", "SYS", "SYS", "SYS"}, {"SYS", "X", "PXB", "PXB"}}
-		n.addDataDirect(root, c.nic)
+		topo.ShortenPaths(n.t, root, c.nic.Name, c.nic.DataDirect)
 		expectPrinted(t, c.rule, c.want+" SYS", n.t.Paths[0][2], n.t.Paths[1][2], n.t.Paths[0][3], n.t.Paths[0][1])
 	}
 }

@@ -68,6 +68,7 @@ func SetRoles(t *record.Topology, root fs.FS, list string) {
 		setPorts(n, h)
 		isLost := func(r rdma.Rail) bool { return isOwn(r) && !r.Port.HasLink() && r.WasInUse(root) }
 		n.WasInUse = slices.ContainsFunc(ports.Data, isLost)
+		n.IdleGbps = rdma.Rail{HCA: h, Port: h.Ports[0]}.IdleGbps(root) // a virtual function has one port
 	}
 	for i := range t.Shared {
 		if !guest {
@@ -108,9 +109,4 @@ func pathGbps(root fs.FS, address string, gpus []record.GPU) (gbps float64, trai
 	}
 	isLimitedByGPU := slowest == gpuLink.GBps() || slowest == narrowestSlot
 	return 8 * slowest, slowest > 0 && !isLimitedByGPU && slowest < builtGBps(root, nic, bridges)
-}
-
-func hasDataDirect(root fs.FS) bool {
-	all, _ := Addresses(root) // an unreadable bus has none
-	return slices.ContainsFunc(all, func(address string) bool { return ReadDevice(root, address).IsDataDirect() })
 }

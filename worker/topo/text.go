@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -138,6 +139,9 @@ func writeLegend(w io.Writer, t record.Topology) {
 		case n.Gbps != nil:
 			facts = append(facts, fmt.Sprintf("%g Gb/s", *n.Gbps))
 		}
+		if n.DataDirect != "" {
+			facts = append(facts, "data-direct function "+n.DataDirect)
+		}
 		if len(n.Netdev) > 0 && !slices.Equal(n.Netdev, []string{n.Name}) {
 			facts = append(facts, "interface "+strings.Join(n.Netdev, " "))
 		}
@@ -145,12 +149,21 @@ func writeLegend(w io.Writer, t record.Topology) {
 	}
 }
 
+// describeUse names the NIC of a GPU, or all that may be it.
+func describeUse(t record.Topology, u record.Affinity) string {
+	names := []string{t.NICs[u.NICs[0]].Name}
+	if u.Undecided {
+		names = sliceutil.Map(slices.Sorted(slices.Values(u.NICs)), func(k int) string { return t.NICs[k].Name })
+	}
+	return fmt.Sprintf("%s (%s)", strings.Join(names, " or "), u.Path)
+}
+
 func gpuRows(t record.Topology) [][]string {
 	rows := [][]string{{"GPU", "model", "address", "PCIe (max)", "NVLinks up, per direction", "fabric", "NIC"}}
 	for i, g := range t.GPUs {
 		use := "—"
 		if i < len(t.Use) && len(t.Use[i].NICs) > 0 {
-			use = fmt.Sprintf("%s (%s)", t.NICs[t.Use[i].NICs[0]].Name, t.Use[i].Path)
+			use = describeUse(t, t.Use[i])
 		}
 		state := "—"
 		if g.Fabric != nil {

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-bool mlx5dv_is_supported(struct rv_device *d) { return strncmp(d->name, "mlx5_", 5) == 0; }
+// The real one compares the device's provider. Here the name stands for that, also the one that udev gives on Spectrum-X.
+bool mlx5dv_is_supported(struct rv_device *d) { return strncmp(d->name, "mlx5_", 5) == 0 || strncmp(d->name, "rdma_vf_", 8) == 0; }
 
 int mlx5dv_get_data_direct_sysfs_path(struct rv_context *c, char *to, size_t size) {
   RULE(mlx5dv_is_supported(c->device), EOPNOTSUPP, "the context is one of another provider"); // mlx5dv_is_supported(3)
