@@ -89,6 +89,9 @@ func (c *census) isOwn(f *record.Finding, nodes int) bool {
 	case isRegistering(*f), id.Basis == findingid.Measured && c.starting[f.Node]:
 		// A GPU that has just started has yet to train its links and to join its fabric. Until then, no test of its node is fair.
 		return false
+	case f.State == record.IdleFunction:
+		// Its cables have a link. Under Kubernetes, it is down until a pod takes it.
+		return false
 	case f.State == record.CUDAUnavailable:
 		// A stub library in the environment causes that too, and so does a job that holds the GPU.
 		return false

@@ -38,6 +38,22 @@ func discountDownPorts(differences, findings []record.Finding) (out []record.Fin
 	return out
 }
 
+// explainByIdleFunctions gives the differences in a node's active ports the remedy of its idle virtual functions, if no other port
+// of it has failed.
+func explainByIdleFunctions(differences, findings []record.Finding) {
+	isIdle := nodesWith(findings, func(f record.Finding) bool { return f.State == record.IdleFunction })
+	hasFault := nodesWith(findings, func(f record.Finding) bool {
+		isOfPort := f.ID == findingid.RDMAPortState || f.ID == findingid.RDMAPortRate
+		return isOfPort && f.Verdict == record.Fail && f.State != record.IdleFunction
+	})
+	for i := range differences {
+		f := &differences[i]
+		if f.Difference != nil && isIdle[f.Node] && !hasFault[f.Node] && countsActivePorts(ruleFor(f.Difference.Fact).name) {
+			f.State, f.Remedy = record.IdleFunction, record.IdleFunctionRemedy
+		}
+	}
+}
+
 func countsActivePorts(fact string) bool {
 	return fact == "RDMA ports active" || fact == "RDMA port rates" || fact == "RDMA interface MTU"
 }

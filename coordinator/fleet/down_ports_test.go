@@ -46,3 +46,21 @@ func TestNodesWithPortsDownMakeNoMajority(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleFunctionsExplainFewerActivePorts(t *testing.T) {
+	for _, isAnotherDown := range []bool{false, true} {
+		var in Input
+		for i, active := range []string{"2", "4", "4"} {
+			in.Nodes = append(in.Nodes, record.NodeFacts{Node: fmt.Sprint("n", i), Facts: map[string]string{"RDMA ports active": active}})
+		}
+		idle := record.Finding{ID: findingid.RDMAPortState, Verdict: record.Fail, Node: "n0", State: record.IdleFunction}
+		if in.Findings = []record.Finding{idle, idle}; isAnotherDown {
+			in.Findings[1].State = record.PortDown
+		}
+		found := Judge(in)
+		at := slices.IndexFunc(found, func(f record.Finding) bool { return f.ID == findingid.NodesEqual && f.Node == "n0" })
+		if at < 0 || (found[at].State == record.IdleFunction) == isAnotherDown {
+			t.Errorf("another port is down: %t: %+v", isAnotherDown, found)
+		}
+	}
+}

@@ -8,7 +8,7 @@
 //	partitions.go  raises a port in another partition than most
 //	facts.go       adds a difference from most nodes, such as a version or a number of devices
 //	gpus.go        raises a missing GPU, even without a majority; excuses GPUs that may differ by design
-//	down_ports.go  excuses a node that differs only because most others have ports down
+//	down_ports.go  excuses a node that differs only because most others have ports down; names idle virtual functions as a cause
 //	links.go       adds a warning for a PCIe link that differs
 //
 // A profile then raises the limits by design that it does not allow, excuses the ports that it does not ask for, and counts devices.
@@ -47,6 +47,7 @@ func Judge(in Input) []record.Finding {
 	differences = builds.failMissingGPUs(differences, in.Profile)
 	builds.excuseGPUs(differences)
 	differences = discountDownPorts(differences, found)
+	explainByIdleFunctions(differences, found)
 	found = slices.Concat(found, differences, compareLinks(found))
 	if in.Profile == nil {
 		return found

@@ -100,6 +100,9 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			}
 			add("NICs", record.Fail, cmp.Or(strings.Join(states, "; "), "no RDMA device"), want,
 				remedy+"; if another network was ordered, state it with --network")
+			if f := &out[len(out)-1]; n.workingPorts(withIdleFunctionsUp(t)) >= n.Count {
+				f.State, f.Remedy = record.IdleFunction, record.IdleFunctionRemedy
+			}
 		default:
 			add("NICs", record.Pass, textfmt.Count(fast, "port"), want, "")
 		}
@@ -125,6 +128,17 @@ func (n *NICs) workingPorts(t record.Topology) int {
 		}
 	}
 	return int(ports)
+}
+
+// withIdleFunctionsUp returns the topology that a node has once its idle virtual functions are brought up.
+func withIdleFunctionsUp(t record.Topology) record.Topology {
+	t.NICs = slices.Clone(t.NICs)
+	for i := range t.NICs {
+		if x := &t.NICs[i]; x.IdleGbps > 0 {
+			x.Up, x.Gbps = new(true), new(x.IdleGbps)
+		}
+	}
+	return t
 }
 
 // portsIn returns for how many of the profile's ports an active NIC counts. Each link that has the profile's rate is

@@ -94,6 +94,7 @@ func FoundInTopologies(nodes []record.Topology) Found { return FoundInChecks(nod
 
 // FoundInChecks is FoundInTopologies for nodes that were also checked, which tells their builds apart better.
 func FoundInChecks(nodes []record.Topology, checked []record.NodeFacts) Found {
+	nodes = sliceutil.Map(nodes, withIdleFunctionsUp)
 	found := Found{down: downOnAll(nodes), overTCP: len(nodes) > 0 && sliceutil.All(nodes, hasOnlyInterfaces)}
 	var networks []record.Network
 	byModel := map[string][]gpuSet{}

@@ -87,7 +87,8 @@ func TestPathOfANICToHostMemory(t *testing.T) {
 	data := []record.NIC{{Name: "a", PCI: "01:00.0"}, {Name: "a2", PCI: "01:00.1"}, {Name: "b", PCI: "02:00.0"},
 		{Name: "c", PCI: "03:00.0"}}
 	path := func(gen, width *int, toGPU float64, shared ...record.SharedPCIePort) float64 {
-		return hostPathGbps(&record.Topology{Shared: shared}, record.NIC{Name: "a", PCIeGen: gen, PCIeWidth: width, PathGbps: toGPU}, data)
+		gbps, _ := hostPath(&record.Topology{Shared: shared}, record.NIC{Name: "a", PCIeGen: gen, PCIeWidth: width, PathGbps: toGPU}, data)
+		return gbps
 	}
 	uplink := func(gbps *float64, devices ...string) record.SharedPCIePort {
 		return record.SharedPCIePort{GBps: gbps, Devices: devices}

@@ -25,6 +25,7 @@ func (p *Profile) Uncabled(nodes []record.Topology) Uncabled {
 	if p == nil || p.NICs == nil || p.NICs.Count == 0 {
 		return u
 	}
+	nodes = sliceutil.Map(nodes, withIdleFunctionsUp) // they have cables
 	for _, t := range nodes {
 		u[t.Node] = p.NICs.uncabledIn(t, len(nodes) == 1)
 	}

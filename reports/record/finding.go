@@ -72,7 +72,10 @@ const (
 const Registering = "registering"
 
 // IdleFunction is the State of a failure that ends when a virtual function is brought up. Its uplinks have a link.
-const IdleFunction = "idle function"
+const IdleFunction = "idle-function"
+
+// IdleFunctionRemedy is the remedy of such a failure, if it is about a whole node.
+const IdleFunctionRemedy = "bring the virtual functions up (ip link set NAME up); their uplinks have a link"
 
 // ByDesign is the State of a warning about a limit with which the machine was built or installed. Nothing is broken.
 const ByDesign = "by-design"

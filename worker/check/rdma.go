@@ -41,7 +41,7 @@ func (s *snapshot) ports() []judge.Port {
 		j := judge.Port{Origin: judge.Origin(dir), Device: h.Name, Num: p.Num, Type: h.Type,
 			PCI: h.PCI, State: p.State, Phys: p.Phys,
 			Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.LineGbps(), Width: p.Width, Netdev: s.netdev(h, p),
-			Bond: p.Bond, Planes: len(h.Planes)}
+			Bond: p.Bond, Planes: len(h.Planes), Idle: rdma.Rail{HCA: h, Port: p}.IdleGbps(s.Root) > 0}
 		if j.Netdev != "" {
 			j.NetMTU, _ = s.readInt("sys/class/net/"+j.Netdev, "mtu")
 		}

@@ -32,6 +32,7 @@ type Port struct {
 	NetMTU       int    // MTU of the network interface, bytes
 	Switches     bool   // the port is assumed to manage the board's NVSwitches
 	Virtual      bool   // an SR-IOV virtual function of a NIC in this node
+	Idle         bool   // a virtual function that is only administratively down, while its uplinks are up
 	GUID         string // of the device
 
 	Bond   rdma.Bond // Gbps is then the total of its members
@@ -95,15 +96,27 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 
 // DataPortStates judges the physical and logical state of ports that are known to carry data, and of their bonds' members.
 func DataPortStates(ports []Port) (out []record.Finding) {
-	mayBeDesign := mayBeUncabled(ports)
+	ifUnused := remedyIfUnused(ports)
 	for _, p := range ports {
 		f := stateFinding(p)
-		if f.Verdict == record.Fail && !p.hasPeer() && mayBeDesign {
-			f.Remedy += "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or state them with --network or a profile"
+		if f.Verdict == record.Fail && !p.hasPeer() {
+			f.Remedy += ifUnused
 		}
 		out = append(append(out, f), memberStates(p)...)
 	}
 	return out
+}
+
+// remedyIfUnused returns what to add to the remedy of a port without a link, if so many have none that it may be by design.
+func remedyIfUnused(ports []Port) string {
+	switch {
+	case !slices.ContainsFunc(ports, Port.hasPeer):
+		return "; if the node has no fabric on purpose, test its GPUs, and TCP between nodes, with NCCL_IB_DISABLE=1 busbw run; " +
+			"if other RDMA ports carry its data, name them in NCCL_IB_HCA"
+	case mayBeUncabled(ports):
+		return "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or state them with --network or a profile"
+	}
+	return ""
 }
 
 // mayBeUncabled reports whether the ports without a link may be so by design, as with four of eight NICs cabled.
@@ -120,9 +133,9 @@ func WithoutUncabled(ports []Port) []Port {
 	return slices.DeleteFunc(slices.Clone(ports), func(p Port) bool { return !p.hasPeer() && p.Phys != physTraining })
 }
 
-// hasPeer reports whether the port's link is up, so that it is in use.
+// hasPeer reports whether the port's link is up, or that of its uplinks, so that it is in use.
 func (p Port) hasPeer() bool {
-	return p.isActive() || p.Phys == physLinkUp || p.State == stateInit || p.State == stateArmed
+	return p.isActive() || p.Phys == physLinkUp || p.State == stateInit || p.State == stateArmed || p.Idle
 }
 
 // usualDataPorts is the number of data ports of a node, or half of it if they are split.
@@ -214,6 +227,10 @@ func stateFinding(p Port) record.Finding {
 		f.Verdict, f.Got = record.Unknown, "neither the state nor the physical state is reported"
 	case p.isActive() && p.Phys >= physSleep && p.Phys <= physTraining:
 		f.Verdict, f.Got = record.Unknown, got+": the two states contradict each other"
+	case p.Idle:
+		f.State = record.IdleFunction
+		explain("the virtual function is administratively down, but its uplinks are up",
+			"bring the function up"+upCommand(p.Netdev)+", and give it its address; the cable is not the cause")
 	case p.isEthernet() && (p.Phys == physDisabled || p.isDownWithoutDetail()): // drivers report Disabled for both causes
 		explain("no carrier, or the interface is administratively down",
 			"check that the cable or module is seated; then enable the interface"+upCommand(p.Netdev)+" and the switch port")

@@ -58,9 +58,10 @@ func (d *description) cases() []machineCase {
 	data := d.dataNICs()
 	first, half := data[:1], everyOther(data)
 	others := sliceutil.Filter(d.NICs, func(c describedNIC) bool { return c.ForGPUs == nil && !c.Uncabled })
-	return []machineCase{
+	return append(d.idleFunctionCases(), []machineCase{
 		{"data ports", true, d.checkDataPorts},
 		{"line rate", true, d.checkLineRate},
+		{"links to the CPU", d.HostGbps > 0 || d.Guest, d.checkHostLinks},
 		{"pairs", true, d.checkPairs},
 		{"healthy", true, d.passes("", "")},
 		{"healthy with auto", true, d.passes(auto, "")},
@@ -75,7 +76,7 @@ func (d *description) cases() []machineCase {
 		{"plane down with auto", first[0].Switchdev != nil, d.fails(auto, uplinkOf(first[0].netdev(), 1), func(m *Machine) {
 			m.Put(m.Interface(uplinkOf(first[0].netdev(), 1))+"/operstate", "down")
 		})},
-	}
+	}...)
 }
 
 func (d *description) dataNICs() []describedNIC {
@@ -119,6 +120,16 @@ func (d *description) checkLineRate(t *testing.T) error {
 	gbps := sliceutil.Sum(sliceutil.Map(sliceutil.Filter(data, record.NIC.Works), func(n record.NIC) float64 { return *n.Gbps }))
 	if gbps != d.LineGbps {
 		return fmt.Errorf("%g Gb/s, want %g", gbps, d.LineGbps)
+	}
+	return nil
+}
+
+func (d *description) checkHostLinks(t *testing.T) error {
+	_, data := d.topology(t)
+	for _, n := range data {
+		if n.HostGbps != d.HostGbps {
+			return fmt.Errorf("%s has %g Gb/s to the CPU, want %g", n.Name, n.HostGbps, d.HostGbps)
+		}
 	}
 	return nil
 }
@@ -226,10 +237,12 @@ func TestSpectrumX(t *testing.T) {
 		t.Errorf("limit %+v, want 98 GB/s", results[0].Limit)
 	}
 	a := runAccept(t, dir, append(strings.Fields("--nodes 2 --profile gb300-nvl72 --time 2ms --bytes 8K --watch 0s"), join...))
-	expects720 := func(f record.Finding) bool { // 90 % of a virtual function
-		return f.ID == findingid.Limit && strings.HasPrefix(f.Subject, "pair, verbs") && strings.HasPrefix(f.Want, "at least 720 Gb/s")
-	}
-	if !slices.ContainsFunc(a.findings, expects720) {
-		t.Errorf("no pair is expected to reach 720 Gb/s:\n%s", a.output)
+	for memory, gbps := range map[string]string{"device": "720", "host": "402.3"} { // 90 % of a virtual function, and of the CPU's link
+		isLimit := func(f record.Finding) bool {
+			return f.ID == findingid.Limit && strings.HasPrefix(f.Subject, "pair, "+memory) && strings.HasPrefix(f.Want, "at least "+gbps+" Gb/s")
+		}
+		if !slices.ContainsFunc(a.findings, isLimit) {
+			t.Errorf("no pair in %s memory is expected to reach %s Gb/s:\n%s", memory, gbps, a.output)
+		}
 	}
 }

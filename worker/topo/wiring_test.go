@@ -89,3 +89,35 @@ func TestWiring(t *testing.T) {
 		}
 	}
 }
+
+// Two cards with 16 lanes are below a switch with a GPU. All links have trained down, which must not count.
+func TestWiringInHostMemory(t *testing.T) {
+	const x8 = 6.986 // GB/s
+	for name, c := range map[string]struct {
+		uplink, cpuFlags string
+		one, both        float64
+	}{
+		"a narrow uplink":   {"8", "fpu", x8, x8},
+		"an equal uplink":   {"16", "fpu", 12.5, 2 * x8},
+		"a virtual machine": {"8", "fpu hypervisor", 12.5, 25},
+	} {
+		m := wiredMachine{}
+		m.set("proc/cpuinfo", "flags\t: "+c.cpuFlags)
+		up := m.add(m.add("devices/pci0000:00", "0000:00:01.0", c.uplink), "0000:01:00.0", "16")
+		m.addNIC(m.add(up, "0000:02:00.0", "16"), "0000:03:00.0", "a", "1")
+		m.addNIC(m.add(up, "0000:02:01.0", "16"), "0000:04:00.0", "b", "2")
+		gpu := m.add(m.add(up, "0000:02:02.0", "16"), "0000:05:00.0", "16")
+		m.set("sys/"+gpu+"/vendor", "0x10de")
+		m.set("sys/"+gpu+"/class", "0x030200")
+		w := ReadWiring(fstest.MapFS(m))
+		var inHost, inGPU []record.WiredPort
+		for _, port := range []string{"a:1", "b:1"} {
+			inGPU = append(inGPU, record.WiredPort{Name: port, GBps: 12.5, Wiring: w.OfPort(port)})
+			inHost = append(inHost, record.WiredPort{Name: port, GBps: 12.5, Wiring: w.OfPort(port).InHostMemory()})
+		}
+		one, both, direct := record.LineRateOf(inHost[:1]).GBps, record.LineRateOf(inHost).GBps, record.LineRateOf(inGPU).GBps
+		if math.Abs(one-c.one) > 0.01 || math.Abs(both-c.both) > 0.01 || direct != 25 {
+			t.Errorf("%s: %g and %g GB/s, and %g in GPU memory; expected %g, %g and 25", name, one, both, direct, c.one, c.both)
+		}
+	}
+}
