@@ -19,9 +19,16 @@ type counterRule struct {
 	name    string
 	verdict record.Verdict
 	roce    record.Verdict // the verdict on Ethernet, if it differs
+	isOwn   bool           // ownFault or anyCause
 	meaning string
 	remedy  string
 }
+
+// What can raise a counter.
+const (
+	ownFault = true  // only the device or its link
+	anyCause = false // also a peer, congestion or a program
+)
 
 const (
 	cableRemedy       = "check the cable, and the module and port at both ends"
@@ -39,94 +46,95 @@ const MemberFailures = "link_failure_count"
 
 // counterRules lists the counters of ports that indicate errors or congestion. All others are ignored.
 var counterRules = []counterRule{
-	{"link_downed", record.Fail, "", "the link went down and could not be retrained", cableRemedy},
-	{MemberFailures, record.Fail, "", "the link went down", cableRemedy},
-	{"link_error_recovery", record.Fail, "", "the link was retrained", cableRemedy},
-	{"symbol_error", record.Fail, "", "symbol errors on the lanes", cableRemedy},
-	{"port_rcv_errors", record.Fail, "", "corrupt packets were received", cableRemedy},
-	{"local_link_integrity_errors", record.Fail, "", "the local physical layer exceeded its error threshold", cableRemedy},
-	{"excessive_buffer_overrun_errors", record.Fail, "", "a receive buffer overran its flow control credits", cableRemedy},
-	{"port_rcv_remote_physical_errors", record.Pass, "",
+	{"link_downed", record.Fail, "", ownFault, "the link went down and could not be retrained", cableRemedy},
+	{MemberFailures, record.Fail, "", ownFault, "the link went down", cableRemedy},
+	{"link_error_recovery", record.Fail, "", ownFault, "the link was retrained", cableRemedy},
+	{"symbol_error", record.Fail, "", ownFault, "symbol errors on the lanes", cableRemedy},
+	{"port_rcv_errors", record.Fail, "", ownFault, "corrupt packets were received", cableRemedy},
+	{"local_link_integrity_errors", record.Fail, "", ownFault, "the local physical layer exceeded its error threshold", cableRemedy},
+	{"excessive_buffer_overrun_errors", record.Fail, "", ownFault, "a receive buffer overran its flow control credits", cableRemedy},
+	{"port_rcv_remote_physical_errors", record.Pass, "", anyCause,
 		"a switch had marked received packets as bad, so the fault is elsewhere", "check the upstream links"},
-	{"port_xmit_discards", record.Warn, "", "packets were dropped at a congested or inactive egress port",
+	{"port_xmit_discards", record.Warn, "", anyCause, "packets were dropped at a congested or inactive egress port",
 		"check for congestion, and check the remote port"},
-	{"port_xmit_wait", record.Pass, "", "data waited for credits, which is congestion and not an error",
+	{"port_xmit_wait", record.Pass, "", anyCause, "data waited for credits, which is congestion and not an error",
 		"meaningful only relative to other ports"},
-	{"VL15_dropped", record.Warn, "", "management packets were dropped", "check the load on the subnet manager"},
-	{"port_rcv_switch_relay_errors", record.Warn, "", "a switch could not forward packets", "check the subnet manager's routing"},
-	{"port_xmit_constraint_errors", record.Warn, "", "partition enforcement dropped packets", pkeyRemedy},
-	{"port_rcv_constraint_errors", record.Warn, "", "partition enforcement dropped packets", pkeyRemedy},
-	{"hw_counters/req_transport_retries_exceeded", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/local_ack_timeout_err", record.Fail, record.Warn, "acknowledgments timed out", lossRemedy},
-	{"hw_counters/packet_seq_err", record.Fail, record.Warn, "packets were lost", lossRemedy},
-	{"hw_counters/implied_nak_seq_err", record.Fail, record.Warn, "packets were lost", lossRemedy},
-	{"hw_counters/out_of_sequence", record.Warn, "", "packets arrived out of order", lossRemedy + ", unless adaptive routing is on"},
-	{"hw_counters/roce_adp_retrans", record.Warn, "", "adaptive retransmission", lossRemedy},
-	{"hw_counters/roce_adp_retrans_to", record.Warn, "", "adaptive retransmission after a timeout", lossRemedy},
-	{"hw_counters/roce_slow_restart", record.Warn, "", "slow restart after loss", lossRemedy},
-	{"hw_counters/rnr_nak_retry_err", record.Warn, "", "the receiver was not ready", receiverRemedy},
-	{"hw_counters/out_of_buffer", record.Warn, "", "no receive buffer was posted", receiverRemedy},
-	{"hw_counters/np_ecn_marked_roce_packets", record.Pass, "", "packets arrived with ECN marks", "normal congestion control"},
-	{"hw_counters/np_cnp_sent", record.Pass, "", "congestion notifications were sent", "normal congestion control"},
-	{"hw_counters/rp_cnp_handled", record.Pass, "", "the sender slowed down", "normal congestion control"},
-	{"rx_discards_phy", record.Fail, "", "the port dropped packets for lack of buffers", flowControlRemedy},
-	{"rx_symbol_err_phy", record.Warn, "", "symbol errors on the lanes", cableRemedy},
-	{"rx_crc_errors_phy", record.Fail, "", "corrupt frames were received", cableRemedy},
-	{"link_down_events_phy", record.Fail, "", "the link went down", cableRemedy},
-	{"rx_pcs_symbol_err_phy", record.Fail, "", "symbol errors remained after correction", cableRemedy},
+	{"VL15_dropped", record.Warn, "", anyCause, "management packets were dropped", "check the load on the subnet manager"},
+	{"port_rcv_switch_relay_errors", record.Warn, "", anyCause, "a switch could not forward packets", "check the subnet manager's routing"},
+	{"port_xmit_constraint_errors", record.Warn, "", anyCause, "partition enforcement dropped packets", pkeyRemedy},
+	{"port_rcv_constraint_errors", record.Warn, "", anyCause, "partition enforcement dropped packets", pkeyRemedy},
+	{"hw_counters/req_transport_retries_exceeded", record.Fail, "", anyCause, "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/local_ack_timeout_err", record.Fail, record.Warn, anyCause, "acknowledgments timed out", lossRemedy},
+	{"hw_counters/packet_seq_err", record.Fail, record.Warn, anyCause, "packets were lost", lossRemedy},
+	{"hw_counters/implied_nak_seq_err", record.Fail, record.Warn, anyCause, "packets were lost", lossRemedy},
+	{"hw_counters/out_of_sequence", record.Warn, "", anyCause,
+		"packets arrived out of order", lossRemedy + ", unless adaptive routing is on"},
+	{"hw_counters/roce_adp_retrans", record.Warn, "", anyCause, "adaptive retransmission", lossRemedy},
+	{"hw_counters/roce_adp_retrans_to", record.Warn, "", anyCause, "adaptive retransmission after a timeout", lossRemedy},
+	{"hw_counters/roce_slow_restart", record.Warn, "", anyCause, "slow restart after loss", lossRemedy},
+	{"hw_counters/rnr_nak_retry_err", record.Warn, "", anyCause, "the receiver was not ready", receiverRemedy},
+	{"hw_counters/out_of_buffer", record.Warn, "", anyCause, "no receive buffer was posted", receiverRemedy},
+	{"hw_counters/np_ecn_marked_roce_packets", record.Pass, "", anyCause, "packets arrived with ECN marks", "normal congestion control"},
+	{"hw_counters/np_cnp_sent", record.Pass, "", anyCause, "congestion notifications were sent", "normal congestion control"},
+	{"hw_counters/rp_cnp_handled", record.Pass, "", anyCause, "the sender slowed down", "normal congestion control"},
+	{"rx_discards_phy", record.Fail, "", anyCause, "the port dropped packets for lack of buffers", flowControlRemedy},
+	{"rx_symbol_err_phy", record.Warn, "", ownFault, "symbol errors on the lanes", cableRemedy},
+	{"rx_crc_errors_phy", record.Fail, "", ownFault, "corrupt frames were received", cableRemedy},
+	{"link_down_events_phy", record.Fail, "", ownFault, "the link went down", cableRemedy},
+	{"rx_pcs_symbol_err_phy", record.Fail, "", ownFault, "symbol errors remained after correction", cableRemedy},
 
 	// The same under the names of bnxt_en, ionic and sysfs.
-	{"rx_fcs_err_frames", record.Fail, "", "corrupt frames were received", cableRemedy},
-	{"frames_rx_bad_fcs", record.Fail, "", "corrupt frames were received", cableRemedy},
-	{"rx_crc_errors", record.Fail, "", "corrupt frames were received", cableRemedy},
-	{"link_down_events", record.Fail, "", "the link went down", cableRemedy},
-	{"carrier_down_count", record.Fail, "", "the link went down", cableRemedy},
-	{"rx_pcs_symbol_err", record.Fail, "", "symbol errors remained after correction", cableRemedy},
+	{"rx_fcs_err_frames", record.Fail, "", ownFault, "corrupt frames were received", cableRemedy},
+	{"frames_rx_bad_fcs", record.Fail, "", ownFault, "corrupt frames were received", cableRemedy},
+	{"rx_crc_errors", record.Fail, "", ownFault, "corrupt frames were received", cableRemedy},
+	{"link_down_events", record.Fail, "", ownFault, "the link went down", cableRemedy},
+	{"carrier_down_count", record.Fail, "", ownFault, "the link went down", cableRemedy},
+	{"rx_pcs_symbol_err", record.Fail, "", ownFault, "symbol errors remained after correction", cableRemedy},
 
 	// Broadcom (Linux drivers/infiniband/hw/bnxt_re/hw_counters.c). As on other RoCE ports, recovered loss is a warning.
-	{"hw_counters/max_retry_exceeded", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/unrecoverable_err", record.Fail, "", "a queue pair had an unrecoverable error", kernelLogRemedy},
-	{"hw_counters/res_tx_pci_err", record.Fail, "", "PCIe errors while sending", kernelLogRemedy},
-	{"hw_counters/res_rx_pci_err", record.Fail, "", "PCIe errors while receiving", kernelLogRemedy},
-	{"hw_counters/to_retransmits", record.Warn, "", "acknowledgments timed out", lossRemedy},
-	{"hw_counters/seq_err_naks_rcvd", record.Warn, "", "packets were lost", lossRemedy},
-	{"hw_counters/missing_resp", record.Warn, "", "responses were lost", lossRemedy},
-	{"hw_counters/oos_drop_count", record.Warn, "", "packets arrived out of order and were dropped", lossRemedy},
-	{"hw_counters/rx_roce_errors", record.Warn, "", "packets were received with errors", cableRemedy},
-	{"hw_counters/rx_roce_discards", record.Warn, "", "received packets were dropped", flowControlRemedy},
-	{"hw_counters/rnr_naks_rcvd", record.Warn, "", "the receiver was not ready", receiverRemedy},
-	{"hw_counters/rx_out_of_buffer", record.Warn, "", "no receive buffer was posted", receiverRemedy},
+	{"hw_counters/max_retry_exceeded", record.Fail, "", anyCause, "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/unrecoverable_err", record.Fail, "", ownFault, "a queue pair had an unrecoverable error", kernelLogRemedy},
+	{"hw_counters/res_tx_pci_err", record.Fail, "", ownFault, "PCIe errors while sending", kernelLogRemedy},
+	{"hw_counters/res_rx_pci_err", record.Fail, "", ownFault, "PCIe errors while receiving", kernelLogRemedy},
+	{"hw_counters/to_retransmits", record.Warn, "", anyCause, "acknowledgments timed out", lossRemedy},
+	{"hw_counters/seq_err_naks_rcvd", record.Warn, "", anyCause, "packets were lost", lossRemedy},
+	{"hw_counters/missing_resp", record.Warn, "", anyCause, "responses were lost", lossRemedy},
+	{"hw_counters/oos_drop_count", record.Warn, "", anyCause, "packets arrived out of order and were dropped", lossRemedy},
+	{"hw_counters/rx_roce_errors", record.Warn, "", ownFault, "packets were received with errors", cableRemedy},
+	{"hw_counters/rx_roce_discards", record.Warn, "", anyCause, "received packets were dropped", flowControlRemedy},
+	{"hw_counters/rnr_naks_rcvd", record.Warn, "", anyCause, "the receiver was not ready", receiverRemedy},
+	{"hw_counters/rx_out_of_buffer", record.Warn, "", anyCause, "no receive buffer was posted", receiverRemedy},
 
 	// AMD Pensando Pollara (ionic). The firmware supplies the names, including the misspelled one.
-	{"hw_counters/req_tx_retry_excd_err", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/tx_rdma_ack_timeout", record.Warn, "", "acknowledgments timed out", lossRemedy},
-	{"hw_counters/req_rx_pkt_seq_err", record.Warn, "", "packets were lost", lossRemedy},
-	{"hw_counters/req_rx_impl_nak_seq_err", record.Warn, "", "packets were lost", lossRemedy},
-	{"hw_counters/resp_tx_pkt_seq_err", record.Warn, "", "lost packets were requested again", lossRemedy},
-	{"hw_counters/resp_rx_outouf_seq", record.Warn, "", "packets arrived out of order", lossRemedy},
-	{"hw_counters/req_rx_rnr_retry_err", record.Warn, "", "the receiver was not ready", receiverRemedy},
-	{"hw_counters/resp_rx_outof_buf", record.Warn, "", "no receive buffer was posted", receiverRemedy},
+	{"hw_counters/req_tx_retry_excd_err", record.Fail, "", anyCause, "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/tx_rdma_ack_timeout", record.Warn, "", anyCause, "acknowledgments timed out", lossRemedy},
+	{"hw_counters/req_rx_pkt_seq_err", record.Warn, "", anyCause, "packets were lost", lossRemedy},
+	{"hw_counters/req_rx_impl_nak_seq_err", record.Warn, "", anyCause, "packets were lost", lossRemedy},
+	{"hw_counters/resp_tx_pkt_seq_err", record.Warn, "", anyCause, "lost packets were requested again", lossRemedy},
+	{"hw_counters/resp_rx_outouf_seq", record.Warn, "", anyCause, "packets arrived out of order", lossRemedy},
+	{"hw_counters/req_rx_rnr_retry_err", record.Warn, "", anyCause, "the receiver was not ready", receiverRemedy},
+	{"hw_counters/resp_rx_outof_buf", record.Warn, "", anyCause, "no receive buffer was posted", receiverRemedy},
 
 	// Soft-RoCE (Linux drivers/infiniband/sw/rxe/rxe_hw_counters.c).
-	{"hw_counters/retry_exceeded_err", record.Fail, "", "a queue pair exceeded its retry count", retryRemedy},
-	{"hw_counters/rcvd_seq_err", record.Warn, "", "packets were lost", lossRemedy},
+	{"hw_counters/retry_exceeded_err", record.Fail, "", anyCause, "a queue pair exceeded its retry count", retryRemedy},
+	{"hw_counters/rcvd_seq_err", record.Warn, "", anyCause, "packets were lost", lossRemedy},
 
 	// Amazon EFA (Linux drivers/infiniband/hw/efa/efa_verbs.c).
-	{"hw_counters/unresponsive_remote_events", record.Fail, "", "a peer did not respond", efaRemedy},
-	{"hw_counters/impaired_remote_conn_events", record.Warn, "", "a connection was impaired", efaRemedy},
-	{"hw_counters/retrans_timeout_events", record.Warn, "", "acknowledgments timed out", efaRemedy},
-	{"hw_counters/rdma_read_wr_err", record.Warn, "", "RDMA reads failed", efaRemedy},
-	{"hw_counters/rdma_write_wr_err", record.Warn, "", "RDMA writes failed", efaRemedy},
-	{"hw_counters/rx_drops", record.Warn, "", "received packets were dropped", efaRemedy},
-	{"hw_counters/retrans_pkts", record.Pass, "", "packets were sent again", "meaningful only relative to other ports"},
+	{"hw_counters/unresponsive_remote_events", record.Fail, "", anyCause, "a peer did not respond", efaRemedy},
+	{"hw_counters/impaired_remote_conn_events", record.Warn, "", anyCause, "a connection was impaired", efaRemedy},
+	{"hw_counters/retrans_timeout_events", record.Warn, "", anyCause, "acknowledgments timed out", efaRemedy},
+	{"hw_counters/rdma_read_wr_err", record.Warn, "", anyCause, "RDMA reads failed", efaRemedy},
+	{"hw_counters/rdma_write_wr_err", record.Warn, "", anyCause, "RDMA writes failed", efaRemedy},
+	{"hw_counters/rx_drops", record.Warn, "", anyCause, "received packets were dropped", efaRemedy},
+	{"hw_counters/retrans_pkts", record.Pass, "", anyCause, "packets were sent again", "meaningful only relative to other ports"},
 
 	// Intel (Linux drivers/infiniband/hw/irdma/verbs.c).
-	{"hw_counters/tcpRetransSegs", record.Warn, "", "segments were sent again", lossRemedy},
-	{"hw_counters/tcpInProtoErrors", record.Warn, "", "segments with protocol errors were received", lossRemedy},
-	{"hw_counters/ip4InDiscards", record.Warn, "", "received packets were dropped", flowControlRemedy},
-	{"hw_counters/ip6InDiscards", record.Warn, "", "received packets were dropped", flowControlRemedy},
-	{"hw_counters/ip4InTruncatedPkts", record.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
-	{"hw_counters/ip6InTruncatedPkts", record.Warn, "", "truncated packets were received", "compare the MTUs along the path"},
+	{"hw_counters/tcpRetransSegs", record.Warn, "", anyCause, "segments were sent again", lossRemedy},
+	{"hw_counters/tcpInProtoErrors", record.Warn, "", anyCause, "segments with protocol errors were received", lossRemedy},
+	{"hw_counters/ip4InDiscards", record.Warn, "", anyCause, "received packets were dropped", flowControlRemedy},
+	{"hw_counters/ip6InDiscards", record.Warn, "", anyCause, "received packets were dropped", flowControlRemedy},
+	{"hw_counters/ip4InTruncatedPkts", record.Warn, "", anyCause, "truncated packets were received", "compare the MTUs along the path"},
+	{"hw_counters/ip6InTruncatedPkts", record.Warn, "", anyCause, "truncated packets were received", "compare the MTUs along the path"},
 }
 
 // The names that drivers and sysfs have for the same fault of a cable, the most exact first.
@@ -173,33 +181,34 @@ const (
 // deviceCounterRules lists the error counters of GPUs and PCIe devices. The verdicts on NVLink and on replays are those of DCGM 4.6
 // (modules/health/DcgmHealthWatch.cpp).
 var deviceCounterRules = []counterRule{
-	{aerFatal, record.Fail, "", "fatal PCIe errors", slotRemedy},
-	{aerNonFatal, record.Fail, "", "uncorrected PCIe errors", slotRemedy},
-	{aerCorrected, record.Warn, "", "corrected PCIe errors", slotRemedy},
-	{pcieReplays, record.Warn, "", "PCIe packets were sent again", "reseat the GPU or its riser"},
-	{eccUncorrected, record.Fail, "", "uncorrected ECC errors", memoryRemedy},
-	{eccCorrected, record.Warn, "", "corrected ECC errors", "test the memory with dcgmi diag -r 3; if they continue, replace the GPU"},
+	{aerFatal, record.Fail, "", ownFault, "fatal PCIe errors", slotRemedy},
+	{aerNonFatal, record.Fail, "", ownFault, "uncorrected PCIe errors", slotRemedy},
+	{aerCorrected, record.Warn, "", ownFault, "corrected PCIe errors", slotRemedy},
+	{pcieReplays, record.Warn, "", ownFault, "PCIe packets were sent again", "reseat the GPU or its riser"},
+	{eccUncorrected, record.Fail, "", ownFault, "uncorrected ECC errors", memoryRemedy},
+	{eccCorrected, record.Warn, "", ownFault,
+		"corrected ECC errors", "test the memory with dcgmi diag -r 3; if they continue, replace the GPU"},
 
-	{"replay", record.Fail, "", "NVLink packets were sent again", nvlinkRemedy},
-	{"recovery", record.Fail, "", "an NVLink was retrained", nvlinkRemedy},
-	{"crc", record.Fail, "", "corrupt NVLink data was received", nvlinkRemedy}, // nvidia-smi's name
-	{"crc_data", record.Fail, "", "corrupt NVLink data was received", nvlinkRemedy},
-	{"crc_flit", record.Fail, "", "corrupt NVLink flow control was received", nvlinkRemedy},
-	{"ecc", record.Pass, "", "NVLink corrected bit errors", "normal under load"},
+	{"replay", record.Fail, "", ownFault, "NVLink packets were sent again", nvlinkRemedy},
+	{"recovery", record.Fail, "", ownFault, "an NVLink was retrained", nvlinkRemedy},
+	{"crc", record.Fail, "", ownFault, "corrupt NVLink data was received", nvlinkRemedy}, // nvidia-smi's name
+	{"crc_data", record.Fail, "", ownFault, "corrupt NVLink data was received", nvlinkRemedy},
+	{"crc_flit", record.Fail, "", ownFault, "corrupt NVLink flow control was received", nvlinkRemedy},
+	{"ecc", record.Pass, "", anyCause, "NVLink corrected bit errors", "normal under load"},
 
 	// NVLink 5. These count what forward error correction could not correct.
-	{"rcv_errors", record.Fail, "", "corrupt NVLink packets were received", nvlinkRemedy},
-	{"effective_errors", record.Fail, "", "NVLink errors remained after correction", nvlinkRemedy},
-	{"symbol_errors", record.Fail, "", "NVLink symbol errors remained after correction", nvlinkRemedy},
-	{"local_link_integrity", record.Fail, "", "an NVLink exceeded its error threshold", nvlinkRemedy},
-	{"recovery_events", record.Fail, "", "an NVLink was retrained", nvlinkRemedy},
-	{"recovery_failed", record.Fail, "", "an NVLink went down and could not be retrained", nvlinkRemedy},
-	{"malformed_packets", record.Fail, "", "malformed NVLink packets were received", nvlinkRemedy},
-	{"rcv_general_errors", record.Fail, "", "NVLink packets with a wrong header were received", nvlinkRemedy},
-	{"buffer_overruns", record.Fail, "", "an NVLink's receive buffer overran", nvlinkRemedy},
-	{"rcv_remote_errors", record.Warn, "", "NVLink packets arrived marked as bad, so the fault is elsewhere",
+	{"rcv_errors", record.Fail, "", ownFault, "corrupt NVLink packets were received", nvlinkRemedy},
+	{"effective_errors", record.Fail, "", ownFault, "NVLink errors remained after correction", nvlinkRemedy},
+	{"symbol_errors", record.Fail, "", ownFault, "NVLink symbol errors remained after correction", nvlinkRemedy},
+	{"local_link_integrity", record.Fail, "", ownFault, "an NVLink exceeded its error threshold", nvlinkRemedy},
+	{"recovery_events", record.Fail, "", ownFault, "an NVLink was retrained", nvlinkRemedy},
+	{"recovery_failed", record.Fail, "", ownFault, "an NVLink went down and could not be retrained", nvlinkRemedy},
+	{"malformed_packets", record.Fail, "", ownFault, "malformed NVLink packets were received", nvlinkRemedy},
+	{"rcv_general_errors", record.Fail, "", ownFault, "NVLink packets with a wrong header were received", nvlinkRemedy},
+	{"buffer_overruns", record.Fail, "", ownFault, "an NVLink's receive buffer overran", nvlinkRemedy},
+	{"rcv_remote_errors", record.Warn, "", anyCause, "NVLink packets arrived marked as bad, so the fault is elsewhere",
 		"check the links of the GPU's peers"},
-	{"xmit_discards", record.Warn, "", "NVLink packets were dropped before sending", "check the links of the GPU's peers"},
+	{"xmit_discards", record.Warn, "", anyCause, "NVLink packets were dropped before sending", "check the links of the GPU's peers"},
 }
 
 // Names of the counters of PCIe and of GPU memory.
@@ -254,13 +263,6 @@ func (c Counters) tolerance(counter string) tolerance {
 		return tolerance{max(bitErrors, 9), record.Warn, specification} // fewer than ten do not show a rate
 	}
 	return tolerance{}
-}
-
-// isOwn reports whether only the device or its link can raise the counter, but no peer, congestion or program.
-func (r counterRule) isOwn() bool {
-	ofDevice := r.verdict == record.Fail && slices.Contains(deviceCounterRules, r)
-	return ofDevice || r.remedy == cableRemedy || r.remedy == kernelLogRemedy ||
-		slices.Contains([]string{aerCorrected, pcieReplays, eccCorrected}, r.name)
 }
 
 // margin returns by how much a lifetime count must exceed twice that of the other devices to stand out. The values

@@ -232,7 +232,7 @@ func (c Counters) judgeIncrease(f *record.Finding, rule counterRule, add uint64,
 		}
 	case c.Ethernet && rule.roce != "":
 		f.Verdict = rule.roce
-	case c.SharedLoad && !rule.isOwn():
+	case c.SharedLoad && !rule.isOwn:
 		f.Verdict = record.Warn
 	}
 	if f.Verdict == record.Pass {
@@ -323,7 +323,7 @@ func (c Counters) judgeLifetimes(f *record.Finding, peers peerCounts) {
 	counts := sumLinks(c.Before)
 	var worst record.Finding
 	for _, rule := range c.rules() {
-		if counts[rule.name] == 0 || !rule.isOwn() || rule.name == eccUncorrected { // GPUMemory fails that
+		if counts[rule.name] == 0 || !rule.isOwn || rule.name == eccUncorrected { // GPUMemory fails that
 			continue
 		}
 		if g := c.judgeLifetime(rule, counts[rule.name], peers); worst.Verdict == "" || g.Verdict == record.Fail {

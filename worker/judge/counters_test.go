@@ -36,7 +36,7 @@ func TestOneRuleForAllCounters(t *testing.T) {
 			if isProblem(eight(like, rule.name, 106, 174, 174)) {
 				t.Errorf("%s: old counts that all devices have are a problem", rule.name)
 			}
-			if v := worstVerdict(ErrorCounters(eight(like, rule.name, 0, 200, 200))); v == record.Fail || (v == record.Warn) != rule.isOwn() {
+			if v := worstVerdict(ErrorCounters(eight(like, rule.name, 0, 200, 200))); v == record.Fail || (v == record.Warn) != rule.isOwn {
 				t.Errorf("%s: an old count of one device is %s", rule.name, v)
 			}
 			if isProblem(eight(like, rule.name, 0, 0, 200)) != (rule.verdict != record.Pass) {
