@@ -32,6 +32,7 @@ type (
 	RunnerUp       = record.RunnerUp
 	Pair           = record.Pair
 	PortFault      = record.PortFault
+	ErrorCause     = record.ErrorCause
 	Limit          = record.Limit
 	Verbs          = record.Verbs
 	NVLinkUsage    = record.NVLinkUsage

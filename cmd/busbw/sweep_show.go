@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports/atomicfile"
 	"busbw/reports/compare"
@@ -144,7 +145,9 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		saved = fmt.Sprintf("%d of %s", done, textfmt.Count(planned, "launch"))
 	}
 	fmt.Fprintf(errs, "%s saved in %s (seed %d)\n", saved, s.Dir, s.Manifest.Seed)
-	if err == nil && t != nil && f.format == fmtutil.TableFormat {
+	cause := launch.KnownCause(end) // the baseline may have failed before its first result
+	if err == nil && (t != nil || cause.IsKnown()) && f.format == fmtutil.TableFormat {
+		c.AddErrorCause(cause)
 		switch {
 		case end == nil && c.Step().Kind != conclusion.NoStep:
 		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do

@@ -43,6 +43,9 @@ func (in *Input) conclude(r *Report) {
 	if in.OwnError != "" {
 		a = in.withOwnError(a, r, retest)
 	}
+	if in.NCCLError.IsKnown() {
+		a = in.withNCCLError(a, r, retest)
+	}
 	if in.HungInNode && a.remedy != record.SuspectP2P { // another step comes first
 		a.note = strings.TrimPrefix(a.note+"; for the hang, "+record.SuspectP2P, "; ")
 	}
@@ -192,6 +195,16 @@ func (in *Input) withOwnError(a advice, r *Report, retest *retester) advice {
 		return advice{findings: why, remedy: "run busbw selftest on all nodes (" + otherEngine + ")", command: retest.ofAll(nil)}
 	}
 	return advice{findings: why, command: selftest}
+}
+
+// withNCCLError returns the advice after NCCL has ended a stage for a known cause. No re-test passes before that is repaired,
+// so it goes before the other causes, whose fixes are listed with them.
+func (in *Input) withNCCLError(a advice, r *Report, retest *retester) advice {
+	findings, causes := conclusion.DescribeErrorCause(in.NCCLError), namedCauses(r.Causes)
+	if len(causes) > 0 {
+		findings += "; " + summarizeCauses(causes)
+	}
+	return advice{findings: findings, remedy: in.NCCLError.Remedy, command: retest.ofAll(suspectsOf(causes)), note: a.note}
 }
 
 // inconclusive words a test that a node did not complete.

@@ -60,6 +60,8 @@ type Input struct {
 	SetupRemedy string // "" if SetupFault includes it
 	OwnError    string // an error of busbw's own tests that did not depend on the nodes
 
+	NCCLError record.ErrorCause // the known cause of the first error of NCCL that ended a stage
+
 	Untested   map[string]Untested // by node, if a stage was completed without it
 	HostMemory bool                // tests in GPU memory were waived
 	SoakLoad   time.Duration       // the time under load that each node of the soak has had; 0: none

@@ -20,6 +20,7 @@ type NetworkTest struct {
 	Results []record.Result // of one size, on blocks of two trays and on racks; only those that used the network
 	Wrong   []record.Result // with wrong data
 	Error   string          // why it did not finish
+	Remedy  string          // for Error, if its cause is known
 	Skipped string          // why it had too few trays, which other findings explain
 }
 
@@ -174,9 +175,9 @@ func (in *Input) networkFindings() (out []record.Finding) {
 		out = append(out, wrongDataFindings(&in.Network.Wrong[i], networkSubject)...)
 	}
 	if in.Network.Error != "" && len(in.Network.Wrong) == 0 {
+		reproduce := "no tray is blamed; to reproduce it, use busbw run --engine nccl --op all_gather with " + profile.MNNVLVariable + "=0"
 		out = append(out, record.Finding{ID: findingid.Collective, Verdict: record.Warn, Subject: networkSubject,
-			Got:    "not examined: " + in.Network.Error,
-			Remedy: "no tray is blamed; to reproduce it, use busbw run --engine nccl --op all_gather with " + profile.MNNVLVariable + "=0"})
+			Got: "not examined: " + in.Network.Error, Remedy: cmp.Or(in.Network.Remedy, reproduce)})
 	}
 	for _, peers := range in.networkSizes() {
 		out = slices.Concat(out, peers.trayFindings(), peers.blockFindings())

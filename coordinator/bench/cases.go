@@ -468,12 +468,12 @@ func CountSeries(cases []Case) int {
 
 // FailedResults returns records with the error why, for cases that a launch could not measure.
 func (r *Request) FailedResults(
-	run string, launch int, nodes []launch.Node, source string, cases []Case, inGPU bool, why error,
+	run string, number int, nodes []launch.Node, source string, cases []Case, inGPU bool, why error,
 ) (all []record.Result) {
-	s := &Bench{Run: run, Launch: launch, Nodes: nodes, Source: source, req: r, gpu: inGPU}
+	s := &Bench{Run: run, Launch: number, Nodes: nodes, Source: source, req: r, gpu: inGPU}
 	for _, c := range cases {
 		res := s.NewResult(c)
-		res.Error = why.Error()
+		res.Error, res.ErrorCause = why.Error(), launch.KnownCause(why)
 		all = append(all, res)
 	}
 	return all

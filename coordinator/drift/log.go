@@ -57,6 +57,8 @@ type Failure struct {
 	round int       // -1 if no round could begin
 
 	Kind string `json:"-"` // see record.Result.ErrorKind
+	// Remedy is that of the error's known cause, or "".
+	Remedy string `json:"-"`
 }
 
 // maxFailures is the number of failures that are kept.
@@ -94,7 +96,7 @@ func (l *Log) fail(f Failure) {
 func (l *Log) addIncident(r record.Result) {
 	switch kind := r.Incident.Kind; kind {
 	case record.RoundFailed:
-		l.Fail(r.Time, r.Error)
+		l.fail(Failure{At: r.Time, What: r.Error, round: len(l.at) - 1, Remedy: r.ErrorCause.Remedy})
 	case record.NotStarted:
 		l.Refuse(r.Time, r.Error)
 	case record.NodesGone, record.NodesMissing:
@@ -135,7 +137,7 @@ func (l *Log) Add(key string, r record.Result) {
 	switch {
 	case r.WasCPUBusy() && !wrong: // its ports only lack this round
 	case r.Error != "":
-		l.fail(Failure{At: r.Time, What: r.Error, round: len(l.at) - 1, Kind: r.ErrorKind})
+		l.fail(Failure{At: r.Time, What: r.Error, round: len(l.at) - 1, Kind: r.ErrorKind, Remedy: r.ErrorCause.Remedy})
 	case wrong:
 		l.Fail(r.Time, "wrong data: "+r.Op+" "+r.Scope)
 	default:

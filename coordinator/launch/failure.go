@@ -96,6 +96,18 @@ func FailedNode(err error) (node int, ok bool) {
 	return 0, false
 }
 
+// KnownCause returns the diagnosis of an error of a launch, with its remedy. It is zero if there is none.
+func KnownCause(err error) record.ErrorCause {
+	f, ok := errors.AsType[*Failure](err)
+	if !ok || f.Diagnosis == "" {
+		return record.ErrorCause{}
+	}
+	return record.ErrorCause{What: textfmt.Clean(f.Diagnosis, maxRemedyBytes), Remedy: textfmt.Clean(f.Remedy, maxRemedyBytes)}
+}
+
+// maxRemedyBytes limits a node's text for a remedy or a diagnosis.
+const maxRemedyBytes = 400
+
 // WasPreempted reports whether the launch ended because another job preempted it.
 func (f *Failure) WasPreempted() bool { return f.Preempted }
 
@@ -124,7 +136,7 @@ func (f *Failure) Error() string {
 	if f.Remedy == "" {
 		return f.Cause()
 	}
-	return f.Cause() + "; " + textfmt.Clean(f.Remedy, 400)
+	return f.Cause() + "; " + textfmt.Clean(f.Remedy, maxRemedyBytes)
 }
 
 // Cause returns one line: where and what failed, and who else did.

@@ -137,6 +137,8 @@ type Fault struct {
 	Stack       string `json:"stack,omitempty"`     // of a runner that crashed: the message and the faulting goroutine
 
 	Connect *ConnectFault `json:"connect,omitempty"`
+	// Diagnosis is the cause of an error of NCCL, if the table of causes has it. Text ends with it, and Remedy is its remedy.
+	Diagnosis string `json:"diagnosis,omitempty"`
 
 	lost bool // the node's runner or worker is gone
 }

@@ -227,6 +227,7 @@ func (a *acceptRun) runStage(ctx context.Context, s part, stage *accept.Stage, m
 		stage.Why, stage.NA = skipped.reason, skipped.notApplicable
 	default:
 		stage.Why = EndText(err)
+		a.input.NCCLError = cmp.Or(a.input.NCCLError, launch.KnownCause(err))
 		a.input.HungInNode = a.input.HungInNode || errors.Is(err, ErrHungInP2P)
 		fmt.Fprintf(a.Errs, "%s: %s\n", s.name, a.brief(err))
 	}

@@ -217,6 +217,7 @@ func soakFailure(all []drift.Failure) record.Finding {
 	switch i := slices.IndexFunc(all, hasRun); {
 	case i >= 0:
 		f.Got, f.Remedy = all[i].What, "run busbw selftest on the nodes, and check their ECC and Xid errors and their ports' error counters"
+		f.Remedy = cmp.Or(all[i].Remedy, f.Remedy)
 	case all[0].Kind == record.ErrorOccupied:
 		f.Got, f.Remedy = all[0].What, "test again when no other process uses the GPUs"
 	default:

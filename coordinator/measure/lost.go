@@ -218,6 +218,9 @@ func (in incident) finding() record.Finding {
 	case launch.WhileConnecting(in.err):
 		f.Verdict, f.Got = record.Warn, "connecting failed, and worked when it was repeated"
 	}
+	if cause := launch.KnownCause(in.err); cause.IsKnown() {
+		f.Got, f.Remedy = f.Got+": "+cause.What, cause.Remedy
+	}
 	return f
 }
 

@@ -105,7 +105,9 @@ func (r *repeater) recordFailure(err error, began bool) error {
 	if began {
 		kind = record.RoundFailed
 	}
-	return r.recordIncident(record.NewIncident(kind, time.Now(), err.Error()))
+	incident := record.NewIncident(kind, time.Now(), err.Error())
+	incident.ErrorCause = launch.KnownCause(err)
+	return r.recordIncident(incident)
 }
 
 // awaitWorkers pauses after a failed launch. Before and after, it looks for workers that are gone or were restarted.

@@ -289,7 +289,7 @@ func (l *launcher) measureLaunch(
 				mayGoOn := c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures && !hopeless
 				lost = err != nil && mayGoOn && !l.lostWorker(ctx, err)
 				if lost {
-					res.Error, res.Seconds = err.Error(), nil
+					res.Error, res.ErrorCause, res.Seconds = err.Error(), launch.KnownCause(err), nil
 				} else if err != nil {
 					return caseError(c, err)
 				}

@@ -9,6 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/coordinator/bench"
+	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -28,7 +29,8 @@ func (t *trial) tryNCCL(ctx context.Context) (verdict, error) {
 		return v, failure
 	}
 	mayUsePeers := t.ranks() > 1 && !slices.Contains(variables, string(noPeerAccess))
-	if mayUsePeers && t.curesNCCL(ctx, append(variables, string(noPeerAccess))) {
+	isExplained := launch.KnownCause(failure).IsKnown() // without peer access, NCCL also does without NVLS, which would blame the wrong part
+	if mayUsePeers && !isExplained && t.curesNCCL(ctx, append(variables, string(noPeerAccess))) {
 		t.outcome.Path = selftest.PeerCopies
 	}
 	return v, failure

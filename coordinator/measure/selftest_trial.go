@@ -119,6 +119,9 @@ func (t *trial) try(ctx context.Context, l layer, history layerHistory) {
 	switch {
 	case untried:
 		o.Status, o.Text = selftest.Error, err.Error()
+	case launch.KnownCause(err).IsKnown(): // the layer is not to be avoided, but repaired
+		o.Status, o.Text, o.Cause, o.Path = selftest.Fail, err.Error(), launch.KnownCause(err), l.name
+		o.Text = strings.TrimSuffix(o.Text, "; "+o.Cause.Remedy)
 	case err != nil:
 		o.Status, o.Text = selftest.Fail, err.Error()
 		o.Avoid, o.Path = cmp.Or(o.Avoid, string(l.avoid)), cmp.Or(o.Path, l.name)

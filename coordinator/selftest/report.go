@@ -61,6 +61,8 @@ type Outcome struct {
 	FewGPUs  bool    `json:"few_gpus,omitempty"`  // of a failure: most GPUs of the node pass
 	ByDriver bool    `json:"by_driver,omitempty"` // a plain copy of the driver has wrong data, so busbw is not the cause
 	Shown    []Layer `json:"shown,omitempty"`     // of NCCL: the layers whose paths its log shows
+
+	Cause record.ErrorCause `json:"cause,omitzero"` // of a failure, if NCCL's warnings explain it
 }
 
 // Node is what is known of a node. What could not be read is absent.

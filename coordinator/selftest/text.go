@@ -76,8 +76,8 @@ func where(outcomes []Outcome) string {
 	return strings.Join(parts, " and ")
 }
 
-// WriteConclusion prints the verdict, the first failure with its cause and the setting that avoids it, and the name of
-// the archive, unless that is empty.
+// WriteConclusion prints the verdict, the first failure with its cause and the setting that avoids it, the name of
+// the archive, unless that is empty, and the remedy of a known cause.
 func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 	var b bytes.Buffer
 	term := terminal.For(w)
@@ -91,10 +91,9 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 	b.WriteByte('\n')
 	row("result", r.verdict())
 	for i, failed := range byLayer(r.Failures()) {
-		first := failed[0]
+		first := failed[max(0, slices.IndexFunc(failed, func(o Outcome) bool { return o.Cause.IsKnown() }))]
 		if i > 0 {
-			row("also", fmt.Sprintf("%s failed %s: %s; avoid: %s",
-				first.Layer, where(failed), textfmt.Sanitize(r.redact(first.Text), maxLaterCauseBytes), r.avoidance(first)))
+			row("also", r.describeLater(first, failed))
 			continue
 		}
 		row("cause", first.Text)
@@ -109,8 +108,21 @@ func (r *Report) WriteConclusion(w io.Writer, archive string) error {
 		row("note", missing)
 	}
 	row("archive", archive)
+	if i := slices.IndexFunc(r.Outcomes, func(o Outcome) bool { return o.Cause.IsKnown() }); i >= 0 {
+		row(conclusion.NextLabel, r.Outcomes[i].Cause.Remedy)
+	}
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// describeLater words the failures of a layer that was not the first to fail, with the cause of one of them.
+func (r *Report) describeLater(first Outcome, failed []Outcome) string {
+	cause := textfmt.Sanitize(r.redact(cmp.Or(first.Cause.What, first.Text)), maxLaterCauseBytes)
+	text := fmt.Sprintf("%s failed %s: %s", first.Layer, where(failed), cause)
+	if avoidance := r.avoidance(first); avoidance != "" {
+		text += "; avoid: " + avoidance
+	}
+	return text
 }
 
 // peerSettings returns what the checks rule out on the nodes with a failure.
@@ -164,6 +176,9 @@ func (r *Report) unjudged() string {
 
 // avoidance returns the setting that avoids a failure, and whether the default run has confirmed that.
 func (r *Report) avoidance(failed Outcome) string {
+	if failed.Avoid == "" && failed.Cause.IsKnown() { // its remedy may name one
+		return ""
+	}
 	if failed.Avoid == "" {
 		return "no known setting avoids it"
 	}

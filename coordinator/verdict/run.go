@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"busbw/coordinator/drift"
+	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
 	"busbw/reports/compare"
@@ -94,6 +95,7 @@ func addEndOfRun(c *conclusion.Conclusion, results []record.Result, end error) {
 	markEnd(c, end)
 	if end != nil {
 		c.Propose(conclusion.StepAfterEarlyEnd(results))
+		c.AddErrorCause(launch.KnownCause(end))
 	}
 	if errors.Is(end, measure.ErrHungInP2P) {
 		c.Propose(conclusion.StepWithoutP2P, conclusion.NextWithoutP2P)

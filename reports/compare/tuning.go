@@ -58,6 +58,8 @@ type Tried struct {
 	failed   bool     // in some case
 	changed  []string // the variables of NCCL in which it differs from the baseline
 
+	cause record.ErrorCause // of a failure, if it is known
+
 	Cost *SettingCost `json:"cost,omitempty"`
 }
 
@@ -139,7 +141,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	for i := range t.Settings {
 		t.inspectSetting(i, rows, cases, order)
 		s, why := &t.Settings[i], firstError(trials[i].Results)
-		s.failed = why != ""
+		s.failed, s.cause = why != "", record.FirstErrorCause(trials[i].Results)
 		if s.Launches == 0 && s.Out == "" {
 			s.Why = why
 		}

@@ -68,6 +68,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	default:
 		t.concludeWithoutAdvice(&c)
 	}
+	t.addErrorCause(&c)
 	c.Title = conclusion.SpeedLines(c.Advice)[0]
 	c.Cost = t.costText(a)
 	if slices.ContainsFunc(t.baseline, func(r record.Result) bool { return r.Engine == record.NativeEngine }) {
@@ -86,6 +87,23 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 		c.MarkIncomplete(t.Incomplete)
 	}
 	return c
+}
+
+// addErrorCause names the first known cause of a failure. Its remedy is the next step, unless the sweep could compare settings.
+func (t *Tuning) addErrorCause(c *conclusion.Conclusion) {
+	i := slices.IndexFunc(t.Settings, func(s Tried) bool { return s.cause.IsKnown() })
+	if i < 0 {
+		return
+	}
+	switch cause := t.Settings[i].cause; {
+	case i == 0 && t.Cures != nil:
+		cause.Remedy += "; until then, " + c.Next
+		c.AddErrorCause(cause)
+	case i == 0 && t.LacksBaseline(), !t.Settings[0].failed && t.AllFailed():
+		c.AddErrorCause(cause)
+	default:
+		c.Behind = joinClauses(c.Behind, "with "+t.label(i)+", "+conclusion.DescribeErrorCause(cause), textfmt.OneLine(cause.Remedy))
+	}
 }
 
 // NativeSweepNote says what a sweep of the native engine is not good for.

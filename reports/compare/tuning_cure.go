@@ -53,7 +53,7 @@ func (t *Tuning) concludeCure(c *conclusion.Conclusion) {
 	if t.breaksJobs(t.Cures[0]) {
 		c.Note = joinClauses(c.Note, "NCCL_ALGO "+unsafeText)
 	}
-	if slices.Contains(cure.Lines, "export "+conclusion.WithoutP2P) {
+	if slices.Contains(cure.Lines, "export "+conclusion.WithoutP2P) && !t.Settings[0].cause.IsKnown() {
 		c.Note = joinClauses(c.Note, conclusion.PeerSettings{}.Repair())
 	}
 	c.Propose(conclusion.StepAdvice, "add to your job, and to further sweeps: "+cmp.Or(strings.Join(cure.Lines, "; "), name))

@@ -2,9 +2,11 @@ package conclusion
 
 import (
 	"slices"
+	"strings"
 
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
 // WithoutP2P is the setting that keeps GPUs from accessing each other's memory.
@@ -45,4 +47,18 @@ func stepAfterErrors(results []record.Result, hasUntriedCases bool) (kind StepKi
 		return StepCorrect, NextCorrect
 	}
 	return StepResume, NextResume
+}
+
+// AddErrorCause puts the known cause of an error of NCCL first among the findings, and proposes its remedy. It ignores the zero value.
+func (c *Conclusion) AddErrorCause(cause record.ErrorCause) {
+	if !cause.IsKnown() || c.Step().Kind == StepFailedJob { // only the first cause is named
+		return
+	}
+	c.Behind = strings.TrimSuffix(DescribeErrorCause(cause)+"; "+c.Behind, "; ")
+	c.Propose(StepFailedJob, textfmt.OneLine(cause.Remedy))
+}
+
+// DescribeErrorCause words a known cause as a finding.
+func DescribeErrorCause(cause record.ErrorCause) string {
+	return "NCCL failed: " + textfmt.OneLine(cause.What)
 }

@@ -73,6 +73,7 @@ func Summarize(results []record.Result) Conclusion {
 	case c.Behind != "":
 		c.Behind = strings.Trim(c.Behind+"; "+networkCaveat(comparedResults, nil), "; ")
 	}
+	c.AddErrorCause(record.FirstErrorCause(results))
 
 	// The flags of busbw are of no use for another tool's results.
 	imported := len(results) > 0 && results[len(results)-1].IsImported()

@@ -43,7 +43,7 @@ const (
 	StepUnknownCause  // a log's job failed, and does not say why
 	StepWrongData     // find where data goes wrong
 	StepWithoutLL128  // data goes wrong on NCCL between nodes
-	StepFailedJob     // the remedy of the error that ended a log's job
+	StepFailedJob     // the remedy of the error that ended a log's job, or a test on NCCL
 	StepUnfinished    // the command must be repeated as a whole
 	StepChange        // something became slower over time
 	StepNodesGone     // restart the workers, then resume

@@ -40,9 +40,14 @@ const (
 		`|over nvlink or a hardware error`
 )
 
+// multicastError matches the errors of CUDA with which multicast fails. Some releases of NCCL print only their texts.
+// Others in the same place have their own causes, such as a lack of memory or an earlier kernel's fault.
+const multicastError = `(?:1|401|801|999) |'(?:invalid argument|the operation cannot be performed in the present state` +
+	`|operation not supported|unknown error)'`
+
 // causes lists the messages that one line explains. The first row that matches counts.
 // Every pattern must contain one of the words of mayHaveCause, and none of NCCL's function names, which change.
-// List each wording of NCCL in worker/nccl/realtest/wording_test.go, which looks for it in the real library.
+// List each wording of NCCL in worker/nccl/nccltest/wordings.go; a test looks for it in the real library.
 var causes = []*Cause{
 	cause(findingid.GPUMemory, record.Fail, lazyregexp.New(eccError),
 		"a GPU's memory had an uncorrectable ECC error",
@@ -175,7 +180,7 @@ var causes = []*Cause{
 		"some ranks use RDMA and others sockets",
 		`compare the "Using network" lines of all nodes; give all of them the same devices and NCCL_IB_DISABLE`),
 	cause(findingid.GPUFabric, record.Fail,
-		lazyregexp.New(`(?:(nvls|multicast)\.cc:\d+ (?:\(\S+\) )?NCCL WARN Cuda failure (?:1|401) |Failed to bind NVLink SHARP)`),
+		lazyregexp.New(`(?:(nvls|multicast)\.cc:\d+ (?:\(\S+\) )?NCCL WARN Cuda failure (?:`+multicastError+`)|Failed to bind NVLink SHARP)`),
 		"multicast over the NVSwitches (NVLS) could not be set up",
 		"reset the GPUs and restart the fabric manager, which in an NVL72 rack runs in the switches; NCCL_NVLS_ENABLE=0 runs without it"),
 	cause(findingid.GPUDirect, record.Fail, badRegistration,
@@ -260,6 +265,9 @@ func FailedAllocation() *Cause {
 
 // IsOutOfMemory reports whether the message says that a call of libibverbs lacked memory, and not only that it failed.
 func (c *Cause) IsOutOfMemory() bool { return c.pattern == outOfLockedMemory }
+
+// IsConsequence reports whether the message only says that a peer has gone.
+func (c *Cause) IsConsequence() bool { return c.pattern == closedPattern }
 
 // Diagnosis is the cause of one line.
 type Diagnosis struct {

@@ -8,6 +8,25 @@ const (
 	ErrorBusyCPU  = "busy_cpu" // the transfers worked, but the threads that time them were preempted too often
 )
 
+// An ErrorCause is what an error of NCCL is known to mean, and what to do about it.
+type ErrorCause struct {
+	What   string `json:"what"`
+	Remedy string `json:"remedy"`
+}
+
+// IsKnown reports whether c is not the zero value.
+func (c ErrorCause) IsKnown() bool { return c.What != "" }
+
+// FirstErrorCause returns the first known cause of a failed result. It is zero if there is none.
+func FirstErrorCause(results []Result) ErrorCause {
+	for i := range results {
+		if r := &results[i]; r.Error != "" && r.ErrorCause.IsKnown() {
+			return r.ErrorCause
+		}
+	}
+	return ErrorCause{}
+}
+
 // WasCPUBusy reports whether r lacks times only because of other load on the CPUs. It says nothing about the ports.
 func (r *Result) WasCPUBusy() bool { return r.ErrorKind == ErrorBusyCPU }
 

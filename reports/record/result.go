@@ -133,6 +133,8 @@ type Result struct {
 
 	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang, ErrorRefused, ErrorOccupied or ErrorBusyCPU; absent for other errors
 	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
+
+	ErrorCause ErrorCause `json:"error_cause,omitzero"` // absent unless NCCL's warnings explain Error
 }
 
 // PairPorts describes the ports or interfaces of the nodes in a pair test.

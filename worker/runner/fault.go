@@ -29,19 +29,35 @@ func (r *runner) fault(err error) *launch.Fault {
 		f.Remedy = "check the interface (--iface) and its cable; behind a firewall, " + cluster.FirewallRemedy
 	}
 	if errors.As(err, new(*nccl.Error)) || f.Link == record.LinkNCCL && !errors.Is(err, nccl.ErrGone) {
-		warnings := r.nccl.log.recentWarnings(f.Text)
-		f.Text, f.Chain = f.Text+warnings, f.Chain+warnings
-	}
-	if call, ok := errors.AsType[*nccl.Error](err); ok {
-		if to, failed := nccllog.FailedConnect(f.Text); failed { // the coordinator knows whose address it is, and the remedy
-			f.Connect = &launch.ConnectFault{To: to}
-			f.Text = strings.TrimSuffix(call.Error(), call.Guess()) + r.nccl.log.recentWarnings(call.Error())
-		}
+		r.explainNCCL(f, err)
 	}
 	if p := r.progress(); p != nil && f.Rank >= 0 && p.Step >= 0 {
 		f.Chain += fmt.Sprintf(" (at iteration %d, step %d)", p.Iteration, p.Step)
 	}
 	return f
+}
+
+// explainNCCL adds NCCL's warnings to a fault, and their cause if it is known. Otherwise the guess from the result code stays.
+func (r *runner) explainNCCL(f *launch.Fault, err error) {
+	warnings := r.nccl.log.recentWarnings(f.Text)
+	f.Text, f.Chain = f.Text+warnings, f.Chain+warnings
+	call, isCall := errors.AsType[*nccl.Error](err)
+	if !isCall {
+		call = new(nccl.Error)
+	}
+	cause, line := r.nccl.log.causeOfFailure(call.Last)
+	_, isCauseAConnect := nccllog.FailedConnect(line)
+	to, hasFailedConnect := nccllog.FailedConnect(f.Text)
+	switch {
+	case isCall && hasFailedConnect && (cause == nil || isCauseAConnect || cause.IsConsequence()):
+		f.Connect = &launch.ConnectFault{To: to} // the coordinator knows whose address it is, and the remedy
+		f.Text = strings.TrimSuffix(call.Error(), call.Guess()) + r.nccl.log.recentWarnings(call.Error())
+	case cause != nil:
+		f.Diagnosis, f.Remedy = cause.What, cause.Remedy
+		f.Consequence = f.Consequence || cause.IsConsequence()
+		f.Text = strings.Replace(f.Text, call.Guess(), "", 1) + "; " + cause.What
+		f.Chain = strings.Replace(f.Chain, call.Guess(), "", 1)
+	}
 }
 
 // causeOf returns the text of err without its ranks, link and steps. What other wrappers add, such as a hint, stays.

@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"bytes"
 	"io"
 	"io/fs"
 	"maps"
@@ -25,6 +26,7 @@ type ncclLog struct {
 	path    string
 	joined  int64 // offset at which the ranks joined their communicators
 	began   int64 // offset at which the case began
+	passed  int64 // offset at which the last command that succeeded ended
 	env     map[string]string
 	sockets nccllog.SocketDevices // nil until it is read
 	muting
@@ -166,6 +168,25 @@ func (l *ncclLog) recentWarnings(text string) string {
 		return ""
 	}
 	return "; NCCL warned: " + strings.Join(warnings, record.WarningSeparator)
+}
+
+// markPassed records that NCCL has survived the warnings so far.
+func (l *ncclLog) markPassed() { l.passed = l.size() }
+
+// causeOfFailure looks up the warnings of the failed command in the table of causes. It returns nil if none is fatal.
+// last is NCCL's last error, which is all there is of a log that goes to /dev/null.
+func (l *ncclLog) causeOfFailure(last string) (_ *nccllog.Cause, line string) {
+	if l.file == nil {
+		return nil, ""
+	}
+	if !l.muted || !l.redirected {
+		return nccllog.CauseOfFailure(io.NewSectionReader(l.file, max(l.passed, l.joined, l.began), maxLogBytes))
+	}
+	earlier, _ := io.ReadAll(io.NewSectionReader(l.file, 0, maxLogBytes))
+	if d, ok := nccllog.Diagnose(last); ok && d.Fatal() && !bytes.Contains(earlier, []byte(last)) {
+		return d.Cause, last
+	}
+	return nil, ""
 }
 
 // ncclEffective returns the effective settings from the log, and NCCL's version.

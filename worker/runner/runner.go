@@ -347,6 +347,8 @@ func (r *runner) answer(seq uint64, body any, err error) {
 	}
 	if err != nil {
 		e.Kind, e.Error = launch.EventFailed, r.fault(err)
+	} else {
+		r.nccl.log.markPassed()
 	}
 	r.send(e)
 }

@@ -12,13 +12,14 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
+	"busbw/worker/nccl/nccltest"
 )
 
 // The releases that fetch.sh installs.
 const (
-	newest  = "2.32.3"
-	older   = "2.26.2"
-	oldest  = "2.22.3"
+	newest  = nccltest.Newest
+	older   = nccltest.Older
+	oldest  = nccltest.Oldest
 	fetched = "BUSBW_REAL_NCCL" // the variable with their directory
 )
 

@@ -16,6 +16,8 @@
 //   FAKENCCL_FAR_GPUS=1               channels within a node use shared memory, as between GPUs beyond NCCL_P2P_LEVEL
 //   FAKENCCL_BLOCK=rank[:bytes]       it never comes back from the call of one
 //   FAKENCCL_FAIL=AllReduce:3         that function returns 3; with -2 it crashes
+//   FAKENCCL_WARNINGS=file            each line "AllReduce 2 -1 init.cc:9 text" is a warning of that function on a GPU (-1: any).
+//                                     The function returns the code of its last one, which may be 0
 //   FAKENCCL_ASYNC=rank:6             the communicator reports 6 after its first collective
 //   FAKENCCL_UNREGISTERED=1           it registers nothing, and says that all is well
 //   FAKENCCL_MNNVL=1                  all machines are in one NVLink domain, which NCCL_MNNVL_ENABLE can switch off
