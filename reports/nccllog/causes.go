@@ -180,7 +180,8 @@ var causes = []*Cause{
 		"some ranks use RDMA and others sockets",
 		`compare the "Using network" lines of all nodes; give all of them the same devices and NCCL_IB_DISABLE`),
 	cause(findingid.GPUFabric, record.Fail,
-		lazyregexp.New(`(?:(nvls|multicast)\.cc:\d+ (?:\(\S+\) )?NCCL WARN Cuda failure (?:`+multicastError+`)|Failed to bind NVLink SHARP)`),
+		lazyregexp.New(`(?:(nvls|multicast)\.cc:\d+ (?:\(\S+\) )?NCCL WARN Cuda failure (?:`+multicastError+`)`+
+			`|Failed to bind NVLink SHARP)`),
 		"multicast over the NVSwitches (NVLS) could not be set up",
 		"reset the GPUs and restart the fabric manager, which in an NVL72 rack runs in the switches; NCCL_NVLS_ENABLE=0 runs without it"),
 	cause(findingid.GPUDirect, record.Fail, badRegistration,

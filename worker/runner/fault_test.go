@@ -75,3 +75,26 @@ func TestCauseNamesThePeersPortOnce(t *testing.T) {
 		expectKnown(t, c.link+": "+text, strings.Count(text, "PORT"), c.want)
 	}
 }
+
+// Before 2.24, NCCL's log goes to /dev/null during timing. Its last error may then be a warning that it has survived.
+func TestLastErrorExplainsAFailureWithoutALog(t *testing.T) {
+	const survived, fresh = "Call to ibv_create_cq failed", "Call to ibv_reg_mr failed with error Bad address"
+	r := new(runner)
+	memoryNCCLLog(t, &r.nccl.log)("n1:10:11 [0] misc/ibvwrap.cc:1 NCCL WARN " + survived + "\n")
+	r.nccl.log.markPassed()
+	r.nccl.log.muted, r.nccl.log.redirected = true, true
+	for last, isExplained := range map[string]bool{survived: false, fresh: true, "Failed to open libibverbs.so[.1]": false, "": false} {
+		f := r.fault(&nccl.Error{Code: 1, Last: last})
+		expectKnown(t, last, []any{f.Diagnosis != "", f.Remedy != "", !strings.Contains(f.Text+f.Chain, "Xid")},
+			[]any{isExplained, isExplained, isExplained})
+	}
+}
+
+func TestFailedConnectionIsLeftToTheCoordinator(t *testing.T) {
+	const warning = "socketStartConnect: connect to 192.0.2.7<4711> failed : No route to host"
+	r := new(runner)
+	memoryNCCLLog(t, &r.nccl.log)("n1:10:11 [0] misc/socket.cc:1 NCCL WARN " + warning + "\n")
+	if f := r.fault(&nccl.Error{Code: 2, Last: warning}); f.Connect == nil || f.Connect.To.String() != "192.0.2.7" || f.Diagnosis != "" {
+		t.Errorf("%+v", f)
+	}
+}

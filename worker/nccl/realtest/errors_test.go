@@ -119,3 +119,13 @@ func expectCause(t *testing.T, file string, jobStatus int, id, says string) {
 			id, says, jobStatus, checkStatus, first, importStatus, imported)
 	}
 }
+
+// NCCL logs further warnings and its call stack after the one that has the cause.
+func TestRunExplainsARealError(t *testing.T) {
+	m := newMachine(t, newest, "REALNCCL_FAIL=cuMulticastCreate")
+	o := m.busbw("NCCL_NVLS_ENABLE=1 run --local 1x3 --scope global --op all_reduce --sizes 1M")
+	results := clitest.Results(t, o.dir)
+	if len(results) != 1 || !strings.Contains(results[0].ErrorCause.What, "(NVLS)") || strings.Contains(o.all, "Xid") {
+		t.Errorf("exit %d: %s", o.status, o.all)
+	}
+}
