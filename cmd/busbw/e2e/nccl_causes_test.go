@@ -111,7 +111,7 @@ func TestOnlyAFatalWarningOfTheFailedCallExplainsIt(t *testing.T) {
 		{"CommInitRank 0 -1 " + nvlsWarning, "CommInitRank 1 -1 misc/socket.cc:9 socketStartConnect: connect to 127.0.0.1<9> failed", nvls.What},
 	}) {
 		plantWarnings(t, c.first, c.second)
-		dir, _, all := failing(t, oneCaseOnNCCL)
+		dir, _, all := failing(t, oneCaseOnNCCL+" -t 2") // in one process, the rank that fails first has all warnings in its log
 		hasGuess := strings.Contains(all, "Xid")
 		if got := clitest.Results(t, dir)[0].ErrorCause.What; got != c.want || hasGuess != (c.want == "") {
 			t.Errorf("%s, then %s: cause %q, expected %q: %s", c.first, c.second, got, c.want, all)
