@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/imports/parser"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -36,6 +37,9 @@ func (t *Text) check(file string, checker Checker) {
 func (t *Text) addChecks(found []record.Finding) (more int) {
 	const maxAdded = 8
 	t.ruleOutMemlock(found)
+	if t.isWithinNodes() {
+		found = sliceutil.Filter(found, func(f record.Finding) bool { return !nccllog.IsAboutMissingRDMA(f.ID) })
+	}
 	with := func(v record.Verdict) []record.Finding {
 		return sliceutil.Filter(found, func(f record.Finding) bool { return f.Verdict == v && !t.has(f) })
 	}
@@ -60,6 +64,15 @@ func (t *Text) addChecks(found []record.Finding) (more int) {
 	}
 	t.Findings = append(t.Findings, added...)
 	return more
+}
+
+// isWithinNodes reports whether t has only tests of NCCL that ran, each within one node, and so needed no RDMA.
+func (t *Text) isWithinNodes() bool {
+	// Containers on several nodes may have one name.
+	usesNetwork := slices.ContainsFunc(t.Findings, func(f record.Finding) bool { return f.ID == findingid.NCCLNetwork })
+	return len(t.Runs) > 0 && !usesNetwork && sliceutil.All(t.Runs, func(w Run) bool {
+		return isNCCLTests(&w) && w.Rows > 0 && len(w.Hosts) == 1 && w.RanksFrom == parser.Listed
+	})
 }
 
 // ruleOutMemlock replaces the advice to raise the locked-memory limit, if the checks show that no node lacks it.

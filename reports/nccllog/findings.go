@@ -23,11 +23,14 @@ func (q Quote) Evidence(file string) record.Evidence {
 	return record.Evidence{From: fmt.Sprintf("%s:%d", file, q.Line), Value: q.Text}
 }
 
+// socketNetwork is NCCL's name for its network over TCP.
+const socketNetwork = "Socket"
+
 // Findings returns what the log shows to be slow or wrong: harmful settings, slow transports and NCCL's warnings.
 // file names the log in the evidence. singleNode means that every job in the log is known to have run on one node.
 // reported are the caller's own findings, whose causes are not repeated.
 func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding) (findings []record.Finding) {
-	singleNode = singleNode || l.nodes == 1 && l.channelsVia(ncclpath.Net) == 0
+	singleNode = singleNode && l.nodes <= 1 || l.nodes == 1 && l.channelsVia(ncclpath.Net) == 0
 	add := func(f record.Finding, what string, line int) {
 		f.Evidence = []record.Evidence{Quote{what, line}.Evidence(file)}
 		findings = append(findings, f)
@@ -43,9 +46,9 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 			}, s.name, value.Line)
 		}
 	}
-	if l.network.Text == "Socket" && (l.channelsVia(ncclpath.Net) > 0 || !singleNode) {
+	if l.network.Text == socketNetwork && (l.channelsVia(ncclpath.Net) > 0 || !singleNode) {
 		add(record.Finding{
-			ID: findingid.NCCLNetwork, Verdict: record.Warn, Subject: "network", Got: "Socket", Want: "IB, if the nodes have RDMA NICs",
+			ID: findingid.NCCLNetwork, Verdict: record.Warn, Subject: "network", Got: socketNetwork, Want: "IB, if the nodes have RDMA NICs",
 			Remedy: "traffic between nodes goes over TCP; " + l.socketsRemedy(),
 		}, "network", l.network.Line)
 	}

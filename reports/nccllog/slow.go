@@ -10,9 +10,35 @@ import (
 // SlowCause returns the first warning that can explain why a job that ran was slow, or nil.
 func SlowCause(findings []record.Finding) *record.Finding {
 	if i := slices.IndexFunc(findings, maySlow); i >= 0 {
-		return &findings[i]
+		return CauseOf(&findings[i], findings)
 	}
 	return nil
+}
+
+// CauseOf returns the warning that says why NCCL has no RDMA, if f reports only that it used sockets. Otherwise it returns f.
+func CauseOf(f *record.Finding, all []record.Finding) *record.Finding {
+	if f.ID != findingid.NCCLNetwork || f.Got != socketNetwork {
+		return f
+	}
+	if i := slices.IndexFunc(all, explainsSockets); i >= 0 {
+		return &all[i]
+	}
+	return f
+}
+
+func explainsSockets(f record.Finding) bool {
+	id := f.ID
+	if id == findingid.NCCLWarn && len(f.Evidence) > 0 { // all of NCCL's warnings have that id
+		if d, ok := Diagnose(f.Evidence[0].Value); ok {
+			id = d.ID
+		}
+	}
+	return f.Verdict == record.Warn && f.Remedy != "" && IsAboutMissingRDMA(id)
+}
+
+// IsAboutMissingRDMA reports whether a warning with this id says that a job has no RDMA device, library or plugin.
+func IsAboutMissingRDMA(id string) bool {
+	return id == findingid.RDMADevice || id == findingid.RDMALibrary || id == findingid.Libfabric
 }
 
 func maySlow(f record.Finding) bool {

@@ -106,18 +106,22 @@ func isSingleNode(s section.Section) bool {
 	return len(hosts) == 1 && local > 0 && local >= largest && !s.Mentions("via NET/")
 }
 
-// SuppressOnSingleNode marks NCCL's failure to load an RDMA library as not applicable in a single-node job.
+// SuppressOnSingleNode marks NCCL's reports of a missing RDMA device or library as not applicable in a single-node job.
 func SuppressOnSingleNode(s section.Section, found []record.Finding) []record.Finding {
 	missed := func(f record.Finding) bool {
-		return f.ID == findingid.RDMALibrary && isFromNCCL(f, " NCCL ")
+		return (f.ID == findingid.RDMALibrary || f.ID == findingid.RDMADevice) && isFromNCCL(f, " NCCL ")
 	}
 	if !slices.ContainsFunc(found, missed) || !isSingleNode(s) {
 		return found
 	}
 	for i := range found {
 		if f := &found[i]; missed(*f) {
+			what := "library"
+			if f.ID == findingid.RDMADevice {
+				what = "device"
+			}
 			f.Verdict, f.Got, f.Want, f.Remedy = record.NA,
-				"an RDMA library is missing: this single-node job needs none, but a multi-node job would", "", ""
+				"an RDMA "+what+" is missing: this single-node job needs none, but a multi-node job would", "", ""
 		}
 	}
 	return found
