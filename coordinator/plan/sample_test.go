@@ -9,6 +9,7 @@ import (
 	"busbw/collectives"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
+	"busbw/reports/skiptest"
 	"busbw/reports/sliceutil"
 )
 
@@ -138,5 +139,37 @@ func TestRunsAsNCCLTestsServeLikeLogs(t *testing.T) {
 	}
 	if got, want := secondsOf(mustExtend(t, runs)), secondsOf(mustExtend(t, logs)); !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
+	}
+}
+
+// The report has a grid for each algorithm of the native engine. A plan of the best algorithm shows the fastest of their cells.
+func TestAMeasuredCellIsTheBestOfTheReport(t *testing.T) {
+	for _, seed := range skiptest.First(1, []uint64{0, 1, 2}) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var results []record.Result
+		for _, algorithm := range []string{"ring", "tree", "double_tree"} {
+			for _, r := range loggedSeries(random, "run", 80, 2, 4) {
+				r.Engine, r.Algorithm, r.Stated = record.NativeEngine, algorithm, nil
+				results = append(results, r)
+			}
+		}
+		best := map[scaling.Place]*scaling.Cell{}
+		for _, table := range scaling.Tables(results) {
+			for _, c := range table.Cells {
+				if other := best[c.Place]; other == nil || c.Stats.Median < other.Stats.Median {
+					best[c.Place] = c
+				}
+			}
+		}
+		measured := sliceutil.Filter(mustExtend(t, results).Designs[0].Series[0].Predictions, func(p Prediction) bool { return p.cell != nil })
+		if len(measured) != len(best) {
+			t.Fatalf("seed %d: %d measured cells, want %d", seed, len(measured), len(best))
+		}
+		for _, p := range measured {
+			if c := best[p.place()]; p.Seconds != c.Stats.Median || p.Algorithm != c.Algorithm {
+				t.Errorf("seed %d: %v has %g s with %s, want %g s with %s",
+					seed, c.Place, p.Seconds, p.Algorithm, c.Stats.Median, c.Algorithm)
+			}
+		}
 	}
 }
