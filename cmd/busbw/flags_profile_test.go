@@ -60,7 +60,7 @@ func TestNetworkOfALog(t *testing.T) {
 		{"NVIDIA H200 NVL", 10, "--network 4x400", 0, "No limit of this profile applies"},
 		{"NVIDIA H200 NVL", 10, "--network 1x100", 0, "80 % of the line rate"},
 		{"NVIDIA H200 NVL", 10, "--profile auto", 0, "a profile for the NVIDIA H200 NVL"},
-		{"NVIDIA A100 80GB PCIe", 10, "--profile auto", 0, "busbw profile learn"}, // a100-pcie-bridge has only four GPUs
+		{"NVIDIA A100 80GB PCIe", 10, "--profile auto", 0, "busbw compare"}, // a100-pcie-bridge has only four GPUs
 		{h100, 190, "--network 400", 2, "such as 8x400"},
 	} {
 		log := writeGatherLog(t, c.model, c.busbw)

@@ -137,6 +137,10 @@ func (f *runFlags) word(step conclusion.Step, got measure.Outcome) string {
 		return withSetting(conclusion.WithoutP2P, again)
 	case conclusion.StepWithoutLL128:
 		return withSetting(conclusion.WithoutLL128, again) + "  # " + conclusion.WithoutLL128Tell
+	case conclusion.StepWithRings:
+		return withSetting(conclusion.WithRings, again) + "  # " + conclusion.WithRingsTell
+	case conclusion.StepWrongLayer:
+		command = strings.TrimSpace(f.command("selftest")) + "  # " + conclusion.SelftestTell
 	case conclusion.StepNetwork:
 		return withSetting(conclusion.WithoutMNNVL, again)
 	case conclusion.StepSelftest:

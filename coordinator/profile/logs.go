@@ -301,6 +301,9 @@ func (p *Profile) limitsFor(r *record.Result) string {
 	}
 	if model := gpuModelOf(r); len(same) == 0 && p.AsFound && p.GPUs == nil && model != "" {
 		remedy := "derive a profile from healthy nodes (busbw profile learn)"
+		if r.IsImported() { // that command reads no logs
+			remedy = "compare it with the log of a healthy node of the same type (busbw compare)"
+		}
 		fits := func(b *Profile) bool { return b.GPUs.fits(model) && b.GPUs.Count*max(1, r.Nodes) >= r.TotalRanks() }
 		if fitting := builtinWhere(fits); fitting != nil {
 			remedy = "try the profile " + fitting.Name

@@ -23,7 +23,7 @@ func excludesNVLS(r *record.Result) bool {
 // cannotUseNVLS is excludesNVLS, or an NCCL before 2.17, which added NVLS.
 func cannotUseNVLS(r *record.Result) bool {
 	var minor int
-	_, err := fmt.Sscanf(cmp.Or(r.Effective[record.NCCLVersion], r.Config["nccl_version"]), "2.%d", &minor)
+	_, err := fmt.Sscanf(cmp.Or(r.Effective[record.NCCLVersion], r.Config[record.ImportedNCCLVersion]), "2.%d", &minor)
 	return excludesNVLS(r) || err == nil && minor < 17
 }
 

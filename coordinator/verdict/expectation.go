@@ -25,7 +25,7 @@ const (
 
 const (
 	nextLargerSizes = "measure larger sizes (-b 8 -e 8G -f 2), and import that log"
-	nextPlainTest   = "run all_reduce_perf -b 8 -e 8G -f 2 without a split, and import its whole log"
+	nextPlainTest   = "run all_reduce_perf -b 8 -e 8G -f 2 on all GPUs (-g, or a rank for each) without a split, and import its whole log"
 	nextCheckOfNode = conclusion.NextCheck + "  # on that node: it finds narrow or missing links"
 )
 
@@ -41,14 +41,14 @@ type standing int
 const (
 	oneRank standing = iota + 1
 	tooSmall
+	leftToProfile // it says nothing
 	reached
 	undecided
 )
 
-// addExpectation says what the imported tests should reach, or how to find that out. It is for files that no profile judges, and
-// leaves the verdict as it is. Of several tests, it takes the one that needs attention most. A slow node that addYardsticks has
-// named goes before all.
-func addExpectation(c *conclusion.Conclusion, results []record.Result, files []string) {
+// addExpectation says what the imported tests should reach, or how to find that out. It leaves the verdict as it is. Of several tests,
+// it takes the one that needs attention most. A slow node that addYardsticks has named goes before all.
+func addExpectation(c *conclusion.Conclusion, results []record.Result, limits Limits, files []string) {
 	if !c.OK() || c.Expected != "" {
 		return
 	}
@@ -67,16 +67,38 @@ func addExpectation(c *conclusion.Conclusion, results []record.Result, files []s
 	bySetup := sliceutil.GroupBy(tests, setupOf)
 	slices.SortStableFunc(bySetup, func(a, b []record.Result) int { return b[0].Nodes - a[0].Nodes }) // most nodes win a tie
 	for _, own := range bySetup {
-		if e := expect(own, files); e.standing > first.standing {
+		e := expectation{standing: leftToProfile}
+		if !limits.speakFor(own) {
+			e = expect(own, limits.profile, files)
+		}
+		if e.standing > first.standing {
 			first = e
 		}
 	}
 	c.Expected = first.text
-	if first.standing >= undecided {
-		c.Propose(conclusion.StepDecide, first.next)
-	} else {
+	switch {
+	case first.standing < undecided:
 		c.Propose(conclusion.StepGoOn, first.next)
+	case conclusion.IsSeries(results):
+		c.Propose(conclusion.StepHardware, first.next)
+	default:
+		c.Propose(conclusion.StepDecide, first.next)
 	}
+}
+
+// speakFor reports whether the profile, if there is one, says all about tests on the same GPUs. It does not for one rank, nor within one
+// node unless a limit has judged them.
+func (l Limits) speakFor(tests []record.Result) bool {
+	r := &tests[0]
+	switch {
+	case l.profile == nil || r.Ranks == 1 && !isPortTest(r):
+		return false
+	case r.Nodes != 1 || isPortTest(r):
+		return true
+	case r.GPUModelName() == "" && !l.profile.AsFound: // all that could be said is to name a profile
+		return true
+	}
+	return len(l.profile.For(profile.FoundInResults(tests)).WithoutLimit(tests)) < len(tests)
 }
 
 // adviseUnjudged gives a next step to logs of NCCL that neither a limit of the profile nor a share of their ports has judged.
@@ -109,8 +131,8 @@ func isPortTest(r *record.Result) bool {
 	return !usesNCCL(r) && strings.HasSuffix(r.Op, naming.Bandwidth)
 }
 
-// expect returns the expectation for tests on the same GPUs.
-func expect(results []record.Result, files []string) expectation {
+// expect returns the expectation for tests on the same GPUs. p may be nil.
+func expect(results []record.Result, p *profile.Profile, files []string) expectation {
 	r := slices.MaxFunc(results, func(a, b record.Result) int { return cmp.Compare(a.Bytes, b.Bytes) })
 	switch {
 	case isPortTest(&r):
@@ -125,9 +147,10 @@ func expect(results []record.Result, files []string) expectation {
 	case r.Bytes < minBandwidthBytes:
 		return expectation{"unknown: sizes up to " + r.SizeText() + " show latency, not bandwidth", nextLargerSizes, tooSmall}
 	case r.Nodes == 1 && r.GPUModelName() != "":
-		return expectOfNode(results, &r, files)
+		return expectOfNode(results, &r, p, files)
 	case r.Nodes > 1 && hardware.GPUOf(r.GPUModelName()).Form == hardware.Rack:
-		return expectation{"depends on whether the nodes share an NVLink domain", importAgain(files, "--profile", "auto"), undecided}
+		return expectation{"depends on whether the nodes share an NVLink domain (--profile auto)",
+			importAgain(files, "--profile", "auto"), undecided}
 	case r.Nodes > 1 && !slices.ContainsFunc(sliceutil.Pointers(results), canHaveLineRate):
 		return expectation{"unknown: busbw cannot tell what this test sends through a node's ports", nextPlainTest, undecided}
 	case r.Nodes > 1:
@@ -139,8 +162,8 @@ func expect(results []record.Result, files []string) expectation {
 }
 
 // expectOfNode returns the expectation within one node, where no network matters. largest is one of results.
-func expectOfNode(results []record.Result, largest *record.Result, files []string) expectation {
-	if ranged := sliceutil.Filter(usualOf(nil, results), hasRange); len(ranged) > 0 {
+func expectOfNode(results []record.Result, largest *record.Result, p *profile.Profile, files []string) expectation {
+	if ranged := sliceutil.Filter(usualOf(p, results), hasRange); len(ranged) > 0 {
 		return expectation{describeUsual(slices.MinFunc(ranged, byNeed), len(ranged) > 1), "", reached}
 	}
 	e := expectation{"unknown: busbw has no published result for this test on " + gpusOf(largest), nextCheckOfNode, undecided}

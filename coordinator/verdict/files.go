@@ -26,8 +26,12 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	loaded.SelectResults()
 	v.Limits, v.Page, v.logged = byProfile(p, loaded.Results), loaded.Attachments, loaded.Ends.Findings()
 	c := &v.Conclusion
-	if accepted := slices.Concat(v.Page.Accepted, acceptancesBeside(files, loaded.Records)); len(accepted) > 0 {
-		*c = ofAcceptances(accepted, *loaded, v.Limits)
+	var accepted conclusion.Conclusion // of the acceptances, whose step holds only if no later rule changes their outcome
+	if all := slices.Concat(v.Page.Accepted, acceptancesBeside(files, loaded.Records)); len(all) > 0 {
+		accepted = ofAcceptances(all, *loaded)
+		*c = accepted
+		c.DropStep()
+		v.Limits.conclude(c)
 	} else {
 		*c = ofRecords(*loaded, v.Limits, &v.Page)
 		addYardsticks(c, loaded.Results, v.Limits)
@@ -42,9 +46,10 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 		v.Unreadable = loaded.Ends.Unreadable()
 		markEnd(c, v.Unreadable)
 	}
-	if p == nil {
-		addExpectation(c, loaded.Results, files)
+	if accepted.Failed() || !c.Failed() && c.Incomplete == accepted.Incomplete {
+		c.Propose(accepted.Step().Kind, accepted.Next)
 	}
+	addExpectation(c, loaded.Results, v.Limits, files)
 	adviseUnjudged(c, loaded.Results, v.Limits, files)
 	advisePlan(c, loaded.Results, files)
 	c.AddNote(loaded.Ends.Unlisted())

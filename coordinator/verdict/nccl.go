@@ -31,7 +31,7 @@ func addNCCL(c *conclusion.Conclusion, results []record.Result, ends imports.End
 		return
 	}
 	last := onNCCL[len(onNCCL)-1]
-	if !last.IsImported() { // as in the speed line
+	if !last.IsImported() { // as in the findings line
 		onNCCL = sliceutil.Filter(onNCCL, func(r *record.Result) bool { return r.Run == last.Run })
 	}
 	c.Path = describePaths(onNCCL)

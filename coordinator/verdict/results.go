@@ -14,9 +14,6 @@ import (
 // from another benchmark's log.
 func ofResults(results []record.Result, ends imports.Ends, limits Limits) conclusion.Conclusion {
 	c := ends.Conclude(results)
-	if c.Verdict == record.Fail {
-		c.Fail(ends.Reason(results))
-	}
 	conclusion.CheckStoredMinimum(&c, results)
 	limits.conclude(&c)
 	addNCCL(&c, results, ends)

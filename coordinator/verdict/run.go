@@ -151,7 +151,9 @@ func addMissingGPUs(c *conclusion.Conclusion, records []record.Result) {
 // noteNativeEngine says so if the speed on GPUs is not NCCL's. If the run has both engines, the speed line names them.
 func noteNativeEngine(c *conclusion.Conclusion, results []record.Result) {
 	shown := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool {
-		return r.Run == results[len(results)-1].Run && r.HasStandardScope() && !r.LinkTest() && len(r.Seconds) > 0
+		last := &results[len(results)-1]
+		isInSpeedLine := r.Run == last.Run || r.IsOfRunOrImport() && last.IsOfRunOrImport()
+		return isInSpeedLine && r.HasStandardScope() && !r.LinkTest() && len(r.Seconds) > 0
 	})
 	isNativeInGPU := func(r *record.Result) bool { return r.Engine == record.NativeEngine && r.InGPU() }
 	if c.Speed != "" && slices.ContainsFunc(shown, isNativeInGPU) && !slices.ContainsFunc(shown, usesNCCL) {

@@ -67,7 +67,7 @@ func TestImportedSeriesAsksForItsNetwork(t *testing.T) {
 	}
 	for range 2 {
 		end := conclusion.Conclusion{Verdict: record.Pass}
-		if addExpectation(&end, results, []string{"logs"}); !strings.Contains(end.Next, "--network") {
+		if addExpectation(&end, results, Limits{}, []string{"logs"}); !strings.Contains(end.Next, "--network") {
 			t.Errorf("%d nodes first: next is %q", results[0].Nodes, end.Next)
 		}
 		slices.Reverse(results)

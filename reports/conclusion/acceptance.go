@@ -3,7 +3,6 @@ package conclusion
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"busbw/reports/findingid"
@@ -41,7 +40,7 @@ func (a *Acceptance) Conclusion() Conclusion {
 	if a.Said != nil {
 		return *a.Said
 	}
-	return Conclusion{Verdict: a.Verdict, Nodes: a.Summary()}
+	return withVerdict(a.Verdict, a.describeNodes())
 }
 
 // Verdicts returns the acceptance as findings, for JUnit: one for the set, then one for each node.
@@ -76,7 +75,9 @@ func (a *Acceptance) Check() error {
 }
 
 // Summary returns the verdict and one sentence on the nodes. It claims no more than was tested.
-func (a *Acceptance) Summary() string {
+func (a *Acceptance) Summary() string { return withVerdict(a.Verdict, a.describeNodes()).Nodes }
+
+func (a *Acceptance) describeNodes() string {
 	failed, untested := a.NodesWith(record.Fail), a.NodesWith(record.Unknown)
 	passed := len(a.NodesWith(record.Pass)) + len(a.NodesWith(record.Warn))
 	all := textfmt.Count(len(a.Nodes), "node")
@@ -95,7 +96,7 @@ func (a *Acceptance) Summary() string {
 	if len(a.Gaps) > 0 && passed > 0 {
 		text += "; not established: " + textfmt.List(textfmt.PrintableAll(a.Gaps), 1)
 	}
-	return strings.ToUpper(string(a.Verdict)) + ": " + text
+	return text
 }
 
 // NodesWith returns the sanitized names of the nodes that have the verdict v.

@@ -3,7 +3,6 @@ package conclusion
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"busbw/reports/record"
 	"busbw/reports/straggler"
@@ -52,11 +51,12 @@ func (a *Attachments) Add(b Attachments) {
 	}
 }
 
-// WorstAcceptance returns the acceptance with the most severe verdict, or nil if there is none.
+// WorstAcceptance returns the acceptance with the most severe verdict, or nil if there is none. One with warnings has passed, and so is
+// better than an incomplete one.
 func (a *Attachments) WorstAcceptance() (worst *Acceptance) {
+	worstFirst := []record.Verdict{record.Fail, record.Unknown, record.Warn, record.Pass, record.NA}
 	for i := range a.Accepted {
-		if x := &a.Accepted[i]; worst == nil ||
-			slices.Index(record.Verdicts, x.Verdict) < slices.Index(record.Verdicts, worst.Verdict) {
+		if x := &a.Accepted[i]; worst == nil || slices.Index(worstFirst, x.Verdict) < slices.Index(worstFirst, worst.Verdict) {
 			worst = x
 		}
 	}
@@ -93,7 +93,12 @@ func (a *Attachments) Conclude(results []record.Result) Conclusion {
 		return FromResults(results)
 	}
 	if record.HasWrongData(results) {
-		c.Verdict, c.Data = record.Fail, cmp.Or(c.Data, FromResults(results).Data)
+		measured := FromResults(results)
+		if c.Verdict != record.Fail {
+			c.Propose(measured.Step().Kind, measured.Next)
+		}
+		c.Fail(WrongData)
+		c.Data = cmp.Or(c.Data, measured.Data)
 	}
 	return c
 }
@@ -103,12 +108,16 @@ func (a *Attachments) addChecks(c Conclusion, measured bool) Conclusion {
 	if !measured {
 		c = Conclusion{}
 	}
-	c.Nodes = c.limitsMet()
-	v := record.Worst(a.Findings)
-	if !measured || slices.Index(record.Verdicts, v) < slices.Index(record.Verdicts, c.Verdict) {
-		c.Verdict = v
+	v, tally := record.Worst(a.Findings), "checks: "+Tally(a.Findings)
+	switch {
+	case v == record.Fail:
+		c.AddFailure(tally)
+	case measured && (v == record.Pass || v == record.NA): // the measurements say more
+	case measured && slices.Index(record.Verdicts, v) >= slices.Index(record.Verdicts, c.Verdict):
+		c.Nodes = joinParts(c.Nodes, tally)
+	default:
+		c.Verdict, c.Nodes = v, joinParts(c.Nodes, tally)
 	}
-	c.Nodes = strings.TrimPrefix(c.Nodes+"; checks: "+Tally(a.Findings), "; ")
 	i := slices.IndexFunc(a.Findings, func(f record.Finding) bool { return f.Verdict == v && (v == record.Fail || v == record.Warn) })
 	if i >= 0 {
 		f := &a.Findings[i]

@@ -49,8 +49,8 @@ func TestTheFirstWorstAcceptanceOutranksFindings(t *testing.T) {
 	if a.Verdict() != record.Fail || a.WorstAcceptance() != nil {
 		t.Errorf("without an acceptance: %s", a.Verdict())
 	}
-	a.Accepted = []Acceptance{{Verdict: record.Pass}, {Verdict: record.Warn}, {Verdict: record.Warn}, {Verdict: record.Unknown}}
-	if a.Verdict() != record.Warn || a.WorstAcceptance() != &a.Accepted[1] {
+	a.Accepted = []Acceptance{{Verdict: record.Pass}, {Verdict: record.Unknown}, {Verdict: record.Unknown}, {Verdict: record.Warn}}
+	if a.Verdict() != record.Unknown || a.WorstAcceptance() != &a.Accepted[1] {
 		t.Errorf("%s, from %+v", a.Verdict(), a.WorstAcceptance())
 	}
 }
@@ -65,7 +65,8 @@ func TestChecksJoinAConclusion(t *testing.T) {
 		tally    string
 	}{
 		"no checks":            {"", 1, record.Pass, "9", ""},
-		"a pass blames none":   {"1=pass", 1, record.Pass, "9", "1"},
+		"a pass blames none":   {"1=pass", 1, record.Pass, "9", ""},
+		"nor does n/a":         {"1=pass 2=n/a", 1, record.Pass, "9", ""},
 		"unknown blames none":  {"1=unknown", 1, record.Unknown, "9", "1"},
 		"a warning":            {"1=warn", 1, record.Warn, "1", "1"},
 		"the first failure":    {"1=warn 2=fail 3=fail", 1, record.Fail, "2", "2 1"},
@@ -87,7 +88,7 @@ func TestResultsShowThroughAttachments(t *testing.T) {
 	results[0].Wrong = new(int64(1))
 	for said, want := range map[string]string{"": FromResults(results).Data, "its own": "its own"} {
 		a := Attachments{Said: &Conclusion{Verdict: record.Pass, Data: said}}
-		if got := a.Conclude(results); got != (Conclusion{Verdict: record.Fail, Data: want}) {
+		if got := a.Conclude(results); got.Verdict != record.Fail || got.Reason() != WrongData || got.Data != want || got.Next == "" {
 			t.Errorf("wrong data beside the validation line %q: %+v", said, got)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"busbw/reports/record"
@@ -37,14 +38,13 @@ type Conclusion struct {
 	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
 
-	nextKind    StepKind
-	nextScopes  string    // see Step.Scopes
-	notes       string    // the part of Note before the inversion
-	inversion   inversion // ends Note
-	failure     string    // the reason that Fail has put into Nodes
-	profileMet  string    // the profile whose limits Nodes says are met
-	onlyLimits  bool      // Nodes says nothing else
-	loggedTests string    // the speeds of all tests of several logs; Speed begins with the first of them
+	nextKind   StepKind
+	nextScopes string    // see Step.Scopes
+	notes      string    // the part of Note before the inversion
+	inversion  inversion // ends Note
+	profileMet string    // the profile whose limits Nodes says are met
+	onlyLimits bool      // Nodes says nothing else
+	allTests   string    // the speeds of all tests of several runs; Speed begins with the first of them
 }
 
 // OK reports whether the command succeeded. Its exit status, JUnit report and metrics all follow from this.
@@ -53,25 +53,38 @@ func (c *Conclusion) OK() bool { return !c.Failed() && !c.Incomplete }
 // Failed reports whether the command found a problem.
 func (c *Conclusion) Failed() bool { return c.Verdict == record.Fail || c.Found }
 
-// Fail makes c a failure. The first line gives the reason, unless it already has another.
+// Fail makes c a failure. The first line gives the reason, unless it already has another. Set the verdict Fail only through this
+// method, so that the line agrees with it.
 func (c *Conclusion) Fail(reason string) {
 	switch {
-	case c.Verdict == record.Fail && c.Nodes != "":
+	case c.statesFailure():
 	case c.Incomplete:
-		c.failure, c.Nodes = reason, failPrefix+reason+"; "+c.Nodes
+		c.Nodes = failPrefix + reason + "; " + c.Nodes
 	default:
-		c.failure, c.Nodes = reason, failPrefix+reason
+		c.Nodes = failPrefix + reason
 	}
 	c.Verdict, c.onlyLimits = record.Fail, false
 }
 
+func (c *Conclusion) statesFailure() bool { return c.Verdict == record.Fail && c.Nodes != "" }
+
 const failPrefix = "FAIL: "
+
+// withVerdict returns a conclusion whose first line states its verdict and the reason.
+func withVerdict(v record.Verdict, reason string) (c Conclusion) {
+	if v == record.Fail {
+		c.Fail(reason)
+		return c
+	}
+	return Conclusion{Verdict: v, Nodes: strings.ToUpper(string(v)) + ": " + reason}
+}
 
 // AddFailure is like Fail, but also states the reason if c has another already.
 func (c *Conclusion) AddFailure(reason string) {
-	if c.Fail(reason); c.failure != reason {
+	if c.statesFailure() && !slices.Contains(strings.Split(c.Reason(), "; "), reason) {
 		c.Nodes += "; " + reason
 	}
+	c.Fail(reason)
 }
 
 // Reason returns the first line of a failure without its verdict.
@@ -186,12 +199,12 @@ func SpeedLines(speed string) []string { return strings.Split(speed, "; ") }
 // maxLines is the length of an ordinary conclusion.
 const maxLines = 12
 
-// Write prints an empty line and then the rows, wrapped to the width of the terminal. Of imported tests, it lists as many as fit.
+// Write prints an empty line and then the rows, wrapped to the width of the terminal. Of several runs, it lists the tests that fit.
 func (c *Conclusion) Write(w io.Writer) error {
 	shown := *c
-	if rest, ok := strings.CutPrefix(c.Speed, firstTests(c.loggedTests, maxTests)); ok {
+	if rest, ok := strings.CutPrefix(c.Speed, firstTests(c.allTests, maxTests)); ok {
 		for n := maxTests - 1; n > 0 && strings.Count(formatRows(w, c.Verdict, shown.Rows()), "\n") > maxLines; n-- {
-			shown.Speed = firstTests(c.loggedTests, n) + rest
+			shown.Speed = firstTests(c.allTests, n) + rest
 		}
 	}
 	return WriteRows(w, c.Verdict, shown.Rows())

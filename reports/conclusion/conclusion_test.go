@@ -23,6 +23,7 @@ func TestConclusionWrite(t *testing.T) {
 }
 
 func TestFromResults(t *testing.T) {
+	const selftest = "busbw selftest --ssh HOSTS  # " + SelftestTell
 	wrong := recordtest.Sample("cross", "tree", 2, 4<<20, recordtest.Times(20, 2e6)...)
 	wrong.Wrong = new(int64(7))
 	others := wrong
@@ -47,10 +48,12 @@ func TestFromResults(t *testing.T) {
 			record.Pass, []string{"5 passed, 0 failed",
 				"all_reduce 4 MiB: intra 4.00 GB/s, cross 2.00/rank, intra/cross 2.00",
 				"loopback stream, 2.50 GB/s: cross reaches 80 %"}},
-		{"wrong", []record.Result{intra, wrong}, record.Fail, []string{"FAILED: wrong data in 1 of 2 results, first in all_reduce 4 MiB cross tree",
-			"all_reduce 4 MiB: intra 4.00 GB/s", "run again with --scope intra, then with --scope cross, to find where data goes wrong"}},
-		{"wrong in another tool's log", []record.Result{others}, record.Fail, []string{"FAILED: wrong data in 1 of 1 result, first in all_reduce 4 MiB cross tree",
-			"measure again within one node, then between nodes, to find where data goes wrong"}},
+		{"wrong", []record.Result{intra, wrong}, record.Fail, []string{"FAIL: wrong data",
+			"FAILED: wrong data in 1 of 2 results, first in all_reduce 4 MiB cross tree",
+			"all_reduce 4 MiB: intra 4.00 GB/s", selftest}},
+		{"wrong in another tool's log", []record.Result{others}, record.Fail, []string{"FAIL: wrong data",
+			"FAILED: wrong data in 1 of 1 result, first in all_reduce 4 MiB cross tree",
+			selftest}},
 	} {
 		got := FromResults(c.results)
 		var rows []string

@@ -53,9 +53,9 @@ func Tally(fs []record.Finding) string { return record.Tally(findingmerge.Findin
 
 // FromFindings summarizes the findings of checks. next is the step to suggest if no finding has a remedy, or "".
 func FromFindings(fs []record.Finding, next string) Conclusion {
-	c := Conclusion{Verdict: record.Worst(fs)}
+	worst := record.Worst(fs)
+	c := withVerdict(worst, readiness(worst, fs))
 	c.Propose(StepGoOn, next)
-	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + readiness(c.Verdict, fs)
 	if len(fs) == 0 {
 		return c
 	}

@@ -15,9 +15,9 @@ import (
 )
 
 // fromLinkTests summarizes link tests: the bandwidth at the largest size, the latency at the smallest, and any
-// straggler.
-func fromLinkTests(measurements []record.Measurement) Conclusion {
-	c := Conclusion{Verdict: record.Pass}
+// straggler. It also returns why they fail, or "".
+func fromLinkTests(measurements []record.Measurement) (c Conclusion, failure string) {
+	c.Verdict = record.Pass
 	c.Propose(StepGoOn, nextRun)
 	var parts []string
 	for _, kind := range []string{naming.Bandwidth, naming.Latency} {
@@ -53,12 +53,12 @@ func fromLinkTests(measurements []record.Measurement) Conclusion {
 	}
 	c.Speed = strings.Join(parts, "; ")
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.Wrong != nil }) { // only in GPU memory
-		c.setValidation(measurements)
+		failure = c.setValidation(measurements)
 	}
-	if c.Verdict == record.Fail {
+	if failure != "" {
 		c.Propose(StepWrongData, NextCheck)
 	}
-	return c
+	return c, failure
 }
 
 // selectLinkTests returns the tests of the first operation of a kind, fastest first. It selects the largest size

@@ -1,6 +1,7 @@
 package conclusion
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,15 +31,26 @@ func FromResults(results []record.Result) Conclusion {
 	return c
 }
 
-// Summarize is FromResults without the minimum. The speed line has each operation of the last run at its largest size,
-// all_reduce first, with each algorithm if the run compared several. For imported logs and separate nodes, it has
-// every run. For a series, it has the smallest and the largest node count.
-func Summarize(results []record.Result) Conclusion {
+// Summarize is FromResults without the minimum. The speed line of one run has each operation at its largest size, all_reduce first,
+// with each algorithm if the run compared several. That of several runs, logs or node counts has cells of their grids.
+func Summarize(results []record.Result) Conclusion { return SummarizeLogs(results, "") }
+
+// SummarizeLogs is Summarize for results whose logs may have failed. failure says why, and is "" if they have not.
+func SummarizeLogs(results []record.Result, failure string) Conclusion {
+	c, own := summarize(results)
+	if failure = cmp.Or(failure, own); failure != "" {
+		c.Fail(failure)
+	}
+	return c
+}
+
+// summarize returns all lines but the first, and why the results fail, or "".
+func summarize(results []record.Result) (c Conclusion, failure string) {
 	measurements := record.Measurements(results)
 	if len(measurements) > 0 && !slices.ContainsFunc(measurements, func(m record.Measurement) bool { return !m.LinkTest() }) {
 		return fromLinkTests(measurements)
 	}
-	c := Conclusion{Verdict: record.Pass}
+	c.Verdict = record.Pass
 	isSeries, comparedResults, compared := IsSeries(results), results, measurements
 	if isSeries {
 		comparedResults, compared = withoutSmallerCounts(results, measurements)
@@ -47,7 +59,7 @@ func Summarize(results []record.Result) Conclusion {
 	if !wrong { // tuning can wait
 		c.setInversion(worstInversion(compared))
 	}
-	c.setValidation(measurements)
+	failure = c.setValidation(measurements)
 	c.AddUnjudged(GPUGap(results))
 	paths := PathGapsOf(results)
 	for _, gap := range paths.List() {
@@ -60,9 +72,10 @@ func Summarize(results []record.Result) Conclusion {
 	}
 	c.AddUnjudged(LoweredSizes(results))
 	first := c.setSpeed(compared)
-	if isSeries {
-		c.setSeriesSpeed(measurements, &comparedResults[len(comparedResults)-1])
+	if last := len(comparedResults) - 1; isSeries && !comparedResults[last].IsImported() {
+		c.Limit, c.Faster = withCount(comparedResults[last].Nodes, c.Limit), withCount(comparedResults[last].Nodes, c.Faster)
 	}
+	c.setSpeedOfRuns(results, measurements)
 	var slow bool
 	c.Behind, slow = findStraggler(comparedResults, compared)
 	slowNetwork := first.belowLineRate()
@@ -75,14 +88,13 @@ func Summarize(results []record.Result) Conclusion {
 	}
 	c.AddErrorCause(record.FirstErrorCause(results))
 
-	// The flags of busbw are of no use for another tool's results.
-	imported := len(results) > 0 && results[len(results)-1].IsImported()
+	canRepeat := slices.ContainsFunc(results, func(r record.Result) bool { return r.Error != "" && !r.IsImported() })
 	switch {
 	case wrong:
 		c.Propose(StepAfterWrongData(results))
-	case c.Verdict == record.Fail && imported:
+	case failure != "" && !canRepeat: // the flags of busbw are of no use for another tool's results
 		c.Propose(StepCorrect, "busbw import on the log shows how each test ended; fix the cause and measure again")
-	case c.Verdict == record.Fail:
+	case failure != "":
 		c.Propose(StepAfterErrors(results))
 	case slow || slowNetwork != nil:
 		c.Slow = true
@@ -90,22 +102,18 @@ func Summarize(results []record.Result) Conclusion {
 	case paths.OnlyNVLink():
 		c.Propose(StepNetwork, NextNetwork)
 	}
-	return c
+	return c, failure
 }
 
-// setSpeed sets the title and the lines about speed, and returns the first headline, which may be empty.
+// setSpeed sets the title and the lines about speed from the last run, and returns its first headline, which may be empty.
 func (c *Conclusion) setSpeed(measurements []record.Measurement) headline {
-	c.loggedTests, c.Limit = describeRuns(measurements)
-	c.Speed = firstTests(c.loggedTests, maxTests)
 	c.Faster = fasterText(measurements)
 	all := headlines(measurements)
 	if len(all) == 0 {
 		return headline{}
 	}
-	if c.Speed == "" {
-		c.Speed, c.Title = speedOf(all), all[0].fastest.title()
-		c.Limit = all[0].limitText(len(all) > 1)
-	}
+	c.Speed, c.Title = speedOf(all), all[0].fastest.title()
+	c.Limit = all[0].limitText(len(all) > 1)
 	return all[0]
 }
 
@@ -119,8 +127,15 @@ func LoweredSizes(results []record.Result) string {
 	return ""
 }
 
-// setValidation sets the verdict and the validation line, which also counts the measurements that did not complete.
-func (c *Conclusion) setValidation(measurements []record.Measurement) {
+// Reasons for which results fail.
+const (
+	WrongData = "wrong data"
+	NoResult  = "a test has no result"
+)
+
+// setValidation sets the validation line, which also counts the measurements that did not complete, and lowers the verdict if none was
+// checked. It returns why they fail, or "".
+func (c *Conclusion) setValidation(measurements []record.Measurement) (failure string) {
 	all := sliceutil.Pointers(measurements)
 	predicted := sliceutil.Count(all, (*record.Measurement).IsPrediction)
 	checked := sliceutil.Count(all, func(m *record.Measurement) bool { return m.Wrong != nil })
@@ -131,7 +146,7 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) {
 	case n == 0:
 		c.Verdict, c.Data = record.Unknown, "nothing was measured"
 	case len(wrong) > 0:
-		c.Verdict = record.Fail
+		failure = WrongData
 		c.Data = fmt.Sprintf("FAILED: wrong data in %d of %s, first in %s", len(wrong), textfmt.Count(n, "result"),
 			nameAmong(wrong[0], all))
 	case predicted == n:
@@ -144,10 +159,11 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) {
 		c.Data = fmt.Sprintf("%d passed, 0 failed", checked)
 	}
 	if len(incomplete) > 0 {
-		c.Verdict = record.Fail
+		failure = cmp.Or(failure, NoResult)
 		c.Data += fmt.Sprintf("; FAILED to complete %d of %s, first %s", len(incomplete), textfmt.Count(n, "measurement"),
 			nameAmong(incomplete[0], all))
 	}
+	return failure
 }
 
 // Trouble returns the message to print as soon as r has wrong data or has failed. It returns "" for a good result.

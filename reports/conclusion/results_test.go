@@ -114,16 +114,16 @@ func TestTitleAndLimitAreOfTheFirstOperation(t *testing.T) {
 	}
 }
 
-// After the size and the ranks comes each speed with the number of its run.
+// After the size come the median, the nodes, the ranks and the runs; then the slowest with the number of its run, and the fastest.
 func TestSpeedOfEveryImportedRun(t *testing.T) {
 	for name, c := range map[string]struct {
 		busbw []float64
 		want  string
 	}{
 		"one run":              {[]float64{40}, "1 40.00"},
-		"two runs":             {[]float64{20, 40}, "1 8 20.00 1 40.00 2"},
-		"four runs":            {[]float64{30, 20, 45, 40}, "1 8 30.00 1 20.00 2 45.00 3 40.00 4"},
-		"the extremes of five": {[]float64{30, 20, 45, 40, 35}, "1 8 20.00 2 45.00 3 5"},
+		"two runs":             {[]float64{20, 40}, "1 26.67 2 8 2 20.00 1 40.00"},
+		"four runs":            {[]float64{30, 20, 45, 40}, "1 34.29 2 8 4 20.00 2 45.00"},
+		"the extremes of five": {[]float64{30, 20, 45, 40, 35}, "1 35.00 2 8 5 20.00 2 45.00"},
 	} {
 		var results []record.Result
 		for i, busbw := range c.busbw {

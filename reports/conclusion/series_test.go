@@ -52,8 +52,8 @@ func TestSpeedOfASeriesNamesItsCounts(t *testing.T) {
 	}
 	for name, store := range storedAs {
 		for want, results := range map[string][]record.Result{
-			"1 340.0 1 200.0 8":         seriesAt(340, 400, 181, 200),
-			"1 340.0 1 179.0 4 200.0 8": seriesAt(340, 400, 179, 200),
+			"1 200.0 8 340.0 1":         seriesAt(340, 400, 181, 200),
+			"1 200.0 8 179.0 4 340.0 1": seriesAt(340, 400, 179, 200),
 		} {
 			store(results)
 			if c := Summarize(results); numbersIn(c.Speed) != want {
@@ -63,12 +63,12 @@ func TestSpeedOfASeriesNamesItsCounts(t *testing.T) {
 	}
 	repeated := append(seriesAt(340, 200), seriesAt(340, 110)[1])
 	apart(repeated)
-	if c := Summarize(repeated); numbersIn(c.Speed) != "1 340.0 1 110.0 200.0 2 2" {
-		t.Errorf("repeats: %s, want both", c.Speed)
+	if c := Summarize(repeated); numbersIn(c.Speed) != "1 141.9 2 2 110.0 200.0 340.0 1" {
+		t.Errorf("repeats: %s, want the median and both", c.Speed)
 	}
 	shorter := seriesAt(340, 400)
 	shorter[1].Bytes /= 2
-	if c := Summarize(shorter); numbersIn(c.Speed) != "1 340.0 1 200.0 512 2" {
+	if c := Summarize(shorter); numbersIn(c.Speed) != "512 200.0 2 340.0 1 1" {
 		t.Errorf("%s, want the size of each count", c.Speed)
 	}
 }
@@ -102,7 +102,7 @@ func TestSpeedOfASeriesKeepsSetupsApart(t *testing.T) {
 		for i, value := range []string{"old", "old", "new"} {
 			results[i].Run, results[i].Config = fmt.Sprint("run", i), map[string]string{name: value}
 		}
-		if c := Summarize(results); numbersIn(c.Speed) != "1 340.0 1 200.0 2 1 100.0 4" || !strings.Contains(c.Speed, "new") {
+		if c := Summarize(results); numbersIn(c.Speed) != "1 100.0 4 32 1 200.0 2 340.0 1" || !strings.Contains(c.Speed, "new") {
 			t.Errorf("%s differs: %s", name, c.Speed)
 		}
 	}
@@ -133,14 +133,8 @@ func TestSpeedOfSeparateNodesNamesTheSlowest(t *testing.T) {
 			r.Run, r.Hosts = string(rune('p'+i)), []string{host}
 			results = append(results, r)
 		}
-		if c := Summarize(results); !strings.Contains(c.Speed, "300.0 GB/s") || !strings.Contains(c.Speed, want+") to 480.0") {
+		if c := Summarize(results); !strings.Contains(c.Speed, "300.0 GB/s") || !strings.Contains(c.Speed, want+" to 480.0") {
 			t.Errorf("%s is slow: %s", want, c.Speed)
-		}
-		for i := range results {
-			results[i].Hosts = hosts[:1]
-		}
-		if c := Summarize(results); strings.Contains(c.Speed, "300.0") != (slow == len(hosts)-1) {
-			t.Errorf("expected only the last run of one node: %s", c.Speed)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/reports/record"
+	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -20,26 +21,60 @@ const (
 	maxRunName = 100 // characters; the names of logs often differ only at their end
 )
 
-// evenSpread is the ratio of the slowest to the fastest time up to which the runs of a test count as alike. It only orders the list.
-const evenSpread = 1.1
+// A speedPart is what the speed line says about one test.
+type speedPart struct {
+	text, title string
+	spread      float64 // see spreadOf
+}
 
-// describeRuns returns the speeds of all runs and the limit line, because the last run alone could hide a slow one. Both are ""
-// unless there are several runs, and all are imported or each is of one node among several.
-func describeRuns(measurements []record.Measurement) (speed, limit string) {
-	all := sliceutil.Pointers(measurements)
-	if !sliceutil.All(all, (*record.Measurement).IsImported) && !areOfSeparateNodes(all) {
-		return "", ""
+// setSpeedOfRuns replaces the title and the lines about speed if there are several runs, logs or node counts, because the last alone
+// could hide a slow one. measurements are those of results.
+func (c *Conclusion) setSpeedOfRuns(results []record.Result, measurements []record.Measurement) {
+	type count struct {
+		run   string
+		nodes int
 	}
-	runs := sliceutil.GroupBy(all, func(m *record.Measurement) string { return m.Run })
-	if len(runs) < 2 {
-		return "", ""
+	own := sliceutil.Filter(sliceutil.Pointers(measurements), func(m *record.Measurement) bool { return m.IsOfRunOrImport() })
+	counts := sliceutil.GroupBy(own, func(m *record.Measurement) count { return count{m.Run, m.Nodes} })
+	runs := sliceutil.Distinct(sliceutil.Map(counts, func(ms []*record.Measurement) string { return ms[0].Run }))
+	isSeries := IsSeries(results)
+	if len(runs) < 2 && !isSeries {
+		return
 	}
-	var fastest []*record.Measurement
-	for _, run := range runs {
-		for _, h := range headlines(sliceutil.Values(run)) {
-			fastest = append(fastest, sliceutil.Pointers(sliceutil.Values(h.fastest))...) // copies, so that the run's can be freed
+	var fastest, limited []*record.Measurement
+	for _, ms := range counts {
+		for _, h := range headlines(sliceutil.Values(ms)) {
+			copies := sliceutil.Pointers(sliceutil.Values(h.fastest)) // so that the run's can be freed
+			fastest = append(fastest, copies...)
+			if i := slices.IndexFunc(copies, showsUtilization); i >= 0 {
+				limited = append(limited, copies[i])
+			}
 		}
 	}
+	prefix := commonPrefix(runs)
+	if len(runs) > 1 {
+		c.Limit = limitOfRuns(limited, prefix)
+	}
+	tests := gridTests(sliceutil.Filter(sliceutil.Pointers(results), (*record.Result).IsOfRunOrImport))
+	parts := sliceutil.Map(tests, func(t *gridTest) speedPart { return t.describe(prefix) })
+	parts = append(parts, describeRuns(sliceutil.Filter(fastest, func(m *record.Measurement) bool {
+		isStartOfSeries := isSeries && m.Ranks == 1 // it moves no data
+		return !scaling.Takes(&m.Result) && !isStartOfSeries
+	}), prefix)...)
+	if len(parts) == 0 {
+		return
+	}
+	// Uneven tests come first, so that the title and a shortened list keep the slow run.
+	slices.SortStableFunc(parts, func(a, b speedPart) int { return cmp.Compare(b.spread, a.spread) })
+	all := strings.Join(sliceutil.Map(parts, func(p speedPart) string { return p.text }), "; ")
+	c.Speed, c.Title = firstTests(all, maxTests), parts[0].title
+	if !isSeries {
+		c.allTests = all
+	}
+}
+
+// describeRuns lists the runs of tests that have no grid, such as those of links, or of an unknown operation.
+func describeRuns(headlines []*record.Measurement, prefix string) []speedPart {
 	name := func(m *record.Measurement) string {
 		test := joinWords(testName(m), textfmt.SanitizeCell(m.Scope))
 		if m.Ranks > 2 {
@@ -47,26 +82,9 @@ func describeRuns(measurements []record.Measurement) (speed, limit string) {
 		}
 		return test
 	}
-	var parts []string
-	prefix := commonPrefix(sliceutil.Map(runs, func(run []*record.Measurement) string { return run[0].Run }))
-	tests := sliceutil.GroupBy(fastest, name)
-	if i := slices.IndexFunc(tests, func(runs []*record.Measurement) bool { return runs[0].Op == collectives.AllReduce.String() }); i > 0 {
-		tests = slices.Concat(tests[i:i+1], tests[:i], tests[i+1:])
-	}
-	// Uneven tests come first, so that a shortened list keeps the slow run.
-	slices.SortStableFunc(tests, func(a, b []*record.Measurement) int { return cmp.Compare(spreadOf(b), spreadOf(a)) })
-	for _, test := range tests {
-		parts = append(parts, name(test[0])+": "+runSpeeds(test, prefix))
-	}
-	return strings.Join(parts, "; "), limitOfRuns(fastest, prefix)
-}
-
-// areOfSeparateNodes reports whether busbw ran on each of several nodes alone, with the same engine and memory.
-func areOfSeparateNodes(all []*record.Measurement) bool {
-	isAlike := func(m *record.Measurement) bool {
-		return onlyNodeOf(m) != "" && m.Engine == all[0].Engine && m.Memory == all[0].Memory
-	}
-	return sliceutil.All(all, isAlike) && slices.ContainsFunc(all, func(m *record.Measurement) bool { return m.Hosts[0] != all[0].Hosts[0] })
+	return sliceutil.Map(sliceutil.GroupBy(headlines, name), func(runs []*record.Measurement) speedPart {
+		return speedPart{text: name(runs[0]) + ": " + runSpeeds(runs, prefix), spread: spreadOf(runs)}
+	})
 }
 
 // onlyNodeOf returns the node of a busbw run that had no other, or "".
@@ -79,8 +97,13 @@ func onlyNodeOf(m *record.Measurement) string {
 
 func byMedianTime(a, b *record.Measurement) int { return cmp.Compare(a.Stats.Median, b.Stats.Median) }
 
+// spreadOf returns the time of the slowest run over that of the fastest, or 0 if they agree.
 func spreadOf(runs []*record.Measurement) float64 {
-	return max(evenSpread, slices.MaxFunc(runs, byMedianTime).Stats.Median/slices.MinFunc(runs, byMedianTime).Stats.Median)
+	slowest, fastest := slices.MaxFunc(runs, byMedianTime).Stats.Median, slices.MinFunc(runs, byMedianTime).Stats.Median
+	if slowest <= (1+scaling.MaxSpread)*fastest {
+		return 0
+	}
+	return slowest / fastest
 }
 
 // firstTests shortens a speed line to n tests.
@@ -94,7 +117,6 @@ func firstTests(speed string, n int) string {
 
 // limitOfRuns compares one run with its narrowest link: the slowest at the largest size of all_reduce, or else of the first operation.
 func limitOfRuns(runs []*record.Measurement, prefix string) string {
-	runs = sliceutil.Filter(runs, showsUtilization)
 	if len(runs) == 0 {
 		return ""
 	}
@@ -108,8 +130,12 @@ func limitOfRuns(runs []*record.Measurement, prefix string) string {
 	return utilizationText(m, textfmt.Words(m.Op, m.Scope)+runSuffix(m, prefix))
 }
 
+func runName(m *record.Measurement, prefix string) string {
+	return textfmt.Sanitize(strings.TrimPrefix(m.Run, prefix), maxRunName)
+}
+
 func runSuffix(m *record.Measurement, prefix string) string {
-	name := textfmt.Sanitize(strings.TrimPrefix(m.Run, prefix), maxRunName)
+	name := runName(m, prefix)
 	if node := onlyNodeOf(m); node != "" { // unlike the name of a log, the id of a run does not show it
 		name += " on " + node
 	}
@@ -120,14 +146,10 @@ func runSuffix(m *record.Measurement, prefix string) string {
 func runSpeeds(runs []*record.Measurement, prefix string) string {
 	format := func(m *record.Measurement) string { return speedText(m) + runSuffix(m, prefix) }
 	if len(runs) > maxRuns {
-		return runRange(slices.MaxFunc(runs, byMedianTime), slices.MinFunc(runs, byMedianTime), len(runs), prefix)
+		slowest, fastest := slices.MaxFunc(runs, byMedianTime), slices.MinFunc(runs, byMedianTime)
+		return fmt.Sprintf("%s to %s in %d runs", format(slowest), format(fastest), len(runs))
 	}
 	return strings.Join(sliceutil.Map(runs, format), ", ")
-}
-
-func runRange(slowest, fastest *record.Measurement, runs int, prefix string) string {
-	return fmt.Sprintf("%s to %s in %d runs",
-		speedText(slowest)+runSuffix(slowest, prefix), speedText(fastest)+runSuffix(fastest, prefix), runs)
 }
 
 // commonPrefix returns the file or directory that all runs come from, or "" if there is none.

@@ -11,6 +11,7 @@ const (
 	// Nothing is wrong.
 	StepPlot      // look at the results
 	StepProfile   // judge the nodes by the built-in profile that fits them
+	StepHardware  // state the hardware of a series, as the line "expected" says too
 	StepPlan      // extend a series
 	StepByProfile // no limit applied, so let the profile choose the test
 	StepGoOn      // measure or state something else
@@ -41,7 +42,9 @@ const (
 	StepSelftest      // a test hung within a node
 	StepWithoutP2P    // a test may have hung in peer access
 	StepUnknownCause  // a log's job failed, and does not say why
-	StepWrongData     // find where data goes wrong
+	StepWrongLayer    // a selftest of several nodes finds where data goes wrong
+	StepWrongData     // any other way to find that
+	StepWithRings     // data goes wrong on NCCL between nodes, also without LL128
 	StepWithoutLL128  // data goes wrong on NCCL between nodes
 	StepFailedJob     // the remedy of the error that ended a log's job, or a test on NCCL
 	StepUnfinished    // the command must be repeated as a whole
@@ -86,5 +89,11 @@ func (c *Conclusion) FillIn(word func(Step) string) {
 	}
 }
 
+// DropStep removes the next step.
+func (c *Conclusion) DropStep() { c.Next, c.nextKind = "", NoStep }
+
 // Supersede removes the next step, because a later command has taken it. note says so.
-func (c *Conclusion) Supersede(note string) { c.Note, c.Next, c.nextKind = note, "", NoStep }
+func (c *Conclusion) Supersede(note string) {
+	c.DropStep()
+	c.Note = note
+}

@@ -1,10 +1,16 @@
 package conclusion
 
 import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"busbw/reports/record"
+	"busbw/reports/recordtest"
 )
 
 func TestWrongDataBetweenNodesLeadsToLL128(t *testing.T) {
@@ -12,7 +18,7 @@ func TestWrongDataBetweenNodesLeadsToLL128(t *testing.T) {
 		return record.Result{Op: "all_reduce", Scope: record.GlobalScope, Engine: engine, Nodes: nodes, Ranks: 8, Wrong: new(int64(1)),
 			Config: map[string]string{"NCCL_PROTO": setting}, Effective: map[string]string{record.NCCLProtocol: protocol}}
 	}
-	const nccl, withoutLL128, selftest, scopes = record.NCCLEngine, "NCCL_PROTO=^LL128", "busbw selftest", "--scope intra"
+	const nccl, withoutLL128, rings = record.NCCLEngine, "NCCL_PROTO=^LL128", "NCCL_ALGO=Ring"
 	type results = []record.Result
 	for name, c := range map[string]struct {
 		results results
@@ -23,16 +29,100 @@ func TestWrongDataBetweenNodesLeadsToLL128(t *testing.T) {
 		"it is listed":         {results{wrong(nccl, 2, "Simple,ll128", "")}, withoutLL128},
 		"off for another test": {results{wrong(nccl, 2, "allgather:^LL128", "")}, withoutLL128},
 		"it ran":               {results{wrong(nccl, 2, "", "LL128/Simple")}, withoutLL128},
-		"after that step":      {results{wrong(nccl, 2, "^LL128", "")}, scopes},
-		"others are listed":    {results{wrong(nccl, 2, "LL,Simple", "")}, scopes},
-		"off for this test":    {results{wrong(nccl, 2, "LL128;allreduce:Simple", "")}, scopes},
-		"another one ran":      {results{wrong(nccl, 2, "", "LL128"), wrong(nccl, 2, "", "Simple")}, scopes},
-		"also without NCCL":    {results{wrong(nccl, 2, "", ""), wrong(record.NativeEngine, 2, "", "")}, scopes},
-		"also within a node":   {results{wrong(nccl, 2, "", ""), wrong(nccl, 1, "", "")}, selftest},
+		"after that step":      {results{wrong(nccl, 2, "^LL128", "")}, rings},
+		"others are listed":    {results{wrong(nccl, 2, "LL,Simple", "")}, rings},
+		"off for this test":    {results{wrong(nccl, 2, "LL128;allreduce:Simple", "")}, rings},
+		"another one ran":      {results{wrong(nccl, 2, "", "LL128"), wrong(nccl, 2, "", "Simple")}, rings},
+		"also without NCCL":    {results{wrong(nccl, 2, "", ""), wrong(record.NativeEngine, 2, "", "")}, "busbw selftest --ssh"},
+		"also within a node":   {results{wrong(nccl, 2, "", ""), wrong(nccl, 1, "", "")}, "busbw selftest  # on that node"},
 	} {
 		kind, text := StepAfterWrongData(c.results)
 		if !strings.Contains(text, c.want) || (kind == StepWithoutLL128) != (c.want == withoutLL128) {
 			t.Errorf("%s: step %d, %q", name, kind, text)
 		}
+	}
+}
+
+// ncclTest returns a test on two nodes, of which the larger size may be wrong.
+func ncclTest(run, op string, config map[string]string, isWrong bool) (rows []record.Result) {
+	for _, bytes := range []int64{1 << 20, 1 << 30} {
+		rows = append(rows, recordtest.Imported(func(r *record.Result) {
+			r.Run, r.Op, r.Bytes, r.Config = run, op, bytes, maps.Clone(config)
+			r.Scope, r.Nodes, r.Hosts = record.GlobalScope, 2, []string{"a", "b"}
+			if isWrong && bytes == 1<<30 {
+				r.Wrong = new(int64(3))
+			}
+		}))
+	}
+	return rows
+}
+
+// A user takes each step, and gives all tests so far in any order.
+func TestStepsAfterWrongDataReachTheCauseOnce(t *testing.T) {
+	const otherVersion, selftest = "2.99.1", "busbw selftest"
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		pick := func(values ...string) string { return values[random.IntN(len(values))] }
+		op, cure := pick("all_reduce", "all_gather", "alltoall"), pick(WithoutLL128, WithRings, otherVersion, selftest)
+		if op == "alltoall" && cure == WithRings {
+			continue
+		}
+		config := map[string]string{record.ImportedNCCLVersion: pick("", "2.21.5")}
+		var tests [][]record.Result
+		var steps []string
+		for isWrong := true; ; {
+			tests = append(tests, ncclTest(fmt.Sprint("log", len(tests)), op, config, isWrong))
+			random.Shuffle(len(tests), reflect.Swapper(tests))
+			step := Summarize(slices.Concat(tests...)).Next
+			if slices.Contains(steps, step) {
+				t.Fatalf("seed %d: %q comes again after %q", seed, step, steps)
+			}
+			steps = append(steps, step)
+			if !strings.HasPrefix(step, "repeat") {
+				break
+			}
+			switch {
+			case strings.Contains(step, WithoutLL128):
+				config["NCCL_PROTO"], isWrong = "^LL128", cure != WithoutLL128
+			case strings.Contains(step, WithRings):
+				config["NCCL_ALGO"], isWrong = "Ring", cure != WithRings
+			default:
+				config[record.ImportedNCCLVersion], isWrong = otherVersion, cure != otherVersion
+			}
+		}
+		order := []string{WithoutLL128, WithRings, otherVersion, selftest}
+		if op == "alltoall" { // NCCL has no other algorithm for it
+			order = slices.Delete(order, 1, 2)
+		}
+		if want := min(slices.Index(order, cure)+2, len(order)); len(steps) != want || !strings.Contains(steps[want-1], cure) {
+			t.Errorf("seed %d: %s needs %s, but the steps are %q", seed, op, cure, steps)
+		}
+	}
+}
+
+func TestOnlyTheSameTestShowsACure(t *testing.T) {
+	for name, change := range map[string]func(*record.Result){
+		"":            func(*record.Result) {},
+		"other nodes": func(r *record.Result) { r.Hosts = []string{"a", "c"} },
+		"other sizes": func(r *record.Result) { r.Bytes /= 2 },
+		"other test":  func(r *record.Result) { r.Op = "all_gather" },
+		"not checked": func(r *record.Result) { r.Wrong = nil },
+	} {
+		again := recordtest.Modify(ncclTest("again", "all_reduce", map[string]string{"NCCL_PROTO": "^LL128"}, false), change)
+		kind, text := StepAfterWrongData(append(again, ncclTest("first", "all_reduce", nil, true)...))
+		if isCured := kind != StepWithoutLL128; isCured != (name == "") {
+			t.Errorf("%s: %s", name, text)
+		}
+	}
+}
+
+func TestASummaryCountsAsWrongData(t *testing.T) {
+	again := ncclTest("again", "all_reduce", map[string]string{"NCCL_PROTO": "^LL128"}, false)
+	tests := append(ncclTest("first", "all_reduce", nil, false), again...)
+	if kind, text := StepAfterWrongData(tests, "first", "again"); kind != StepWithRings {
+		t.Errorf("both fail: %s", text)
+	}
+	if kind, text := StepAfterWrongData(tests, "first"); kind != StepWrongData || !strings.Contains(text, WithoutLL128) {
+		t.Errorf("only the first fails: %s", text)
 	}
 }

@@ -19,19 +19,20 @@ import (
 
 // Ends summarizes how the runs of one or more texts ended, which their records alone do not show.
 type Ends struct {
-	wrong, hung, failed, truncated, partial int // numbers of runs
-	unread                                  int // runs of which no row could be read, or that have only a summary
-	bad                                     bool
-	texts                                   int
-	broken                                  []string         // the text of each run that failed or hung
-	empty                                   []string         // the texts without a test
-	paths                                   []ncclpath.Path  // of each log
-	irregular                               string           // of the first run that has one
-	unchecked                               string           // likewise
-	findings                                []record.Finding // each with its text as the node
-	unreadable                              error            // about the first table of which no row could be read
-	unlisted                                []string         // why, for each log about which busbw check --from may say more
-	hasContent                              bool
+	hung, failed, truncated, partial int // numbers of runs
+	unread                           int // runs of which no row could be read, or that have only a summary
+	bad                              bool
+	texts                            int
+	broken                           []string         // the text of each run that failed or hung
+	wrongRuns                        []string         // the runs whose summary reports wrong data
+	empty                            []string         // the texts without a test
+	paths                            []ncclpath.Path  // of each log
+	irregular                        string           // of the first run that has one
+	unchecked                        string           // likewise
+	findings                         []record.Finding // each with its text as the node
+	unreadable                       error            // about the first table of which no row could be read
+	unlisted                         []string         // why, for each log about which busbw check --from may say more
+	hasContent                       bool
 	// The cause and the remedy come from the first bad text that has one.
 	cause, next string
 }
@@ -61,7 +62,7 @@ func (e *Ends) Add(t *Text) {
 		}
 		e.unchecked = cmp.Or(e.unchecked, w.Unchecked)
 		if w.Failed {
-			e.wrong++
+			e.wrongRuns = append(e.wrongRuns, w.Run)
 		}
 		if w.State == Hang || w.State == Failed {
 			e.broken = append(e.broken, textfmt.Sanitize(t.Name, 200))
@@ -92,7 +93,7 @@ func (e *Ends) Add(t *Text) {
 
 // Join adds the runs of another file.
 func (e *Ends) Join(o Ends) {
-	e.wrong += o.wrong
+	e.wrongRuns = append(e.wrongRuns, o.wrongRuns...)
 	e.hung += o.hung
 	e.failed += o.failed
 	e.truncated += o.truncated
@@ -159,7 +160,7 @@ func (t *Text) cause() (cause, next string) {
 	for _, v := range []record.Verdict{record.Fail, record.Warn} {
 		for i := range t.Findings {
 			if f := &t.Findings[i]; f.Verdict == v && (v == record.Fail || t.Records == 0) {
-				return of(f)
+				return of(nccllog.CauseOf(f, t.Findings))
 			}
 		}
 	}
@@ -236,29 +237,34 @@ func (e *Ends) addStored(r *record.Result) {
 // Reason says why a conclusion of e and results fails.
 func (e *Ends) Reason(results []record.Result) string {
 	switch {
-	case e.wrong > 0:
-		return "wrong data in " + tests(e.wrong)
+	case len(e.wrongRuns) > 0:
+		return "wrong data in " + tests(len(e.wrongRuns))
 	case record.HasWrongData(results):
-		return "wrong data"
+		return conclusion.WrongData
 	case e.failed+e.hung > 0:
 		return tests(e.failed+e.hung) + " failed or hung"
 	case e.bad && e.cause != "":
 		return e.cause
 	}
-	return "a test has no result"
+	return conclusion.NoResult
 }
 
 // Conclude extends [conclusion.Summarize] with the runs that have no result.
 func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	// An imported error stands for a run without a result.
 	measured := sliceutil.View(results, func(r record.Result) bool { return r.Error == "" || !r.IsImported() })
-	c := conclusion.Summarize(measured)
-	wrongRows := record.HasWrongData(measured)
-	if e.wrong > 0 && !wrongRows { // only a summary reports it
-		c.Data = "FAILED: wrong data in " + tests(e.wrong)
+	var failure string
+	if e.bad {
+		failure = e.Reason(results)
 	}
-	if (len(measured) == 0 || measured[0].IsImported()) && (wrongRows || e.wrong > 0) {
-		c.Propose(conclusion.StepAfterWrongData(measured))
+	c := conclusion.SummarizeLogs(measured, failure)
+	wrongRows := record.HasWrongData(measured)
+	if len(e.wrongRuns) > 0 && !wrongRows { // only a summary reports it
+		c.Data = "FAILED: wrong data in " + tests(len(e.wrongRuns))
+	}
+	if len(e.wrongRuns) > 0 || wrongRows && measured[0].IsImported() {
+		c.DropStep() // it rests on the rows alone
+		c.Propose(conclusion.StepAfterWrongData(measured, e.wrongRuns...))
 	}
 	if e.unchecked != "" {
 		c.Data += " (" + e.unchecked + ")"
@@ -280,9 +286,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	for _, gap := range e.Gaps(measured) {
 		c.AddUnjudged(gap)
 	}
-	if e.bad {
-		c.Verdict = record.Fail
-	} else if c.Note == "" {
+	if !e.bad && c.Note == "" {
 		c.AddNote(e.irregular)
 	}
 	switch lack := e.lack(measured); {

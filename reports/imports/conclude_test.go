@@ -15,7 +15,7 @@ func TestConclude(t *testing.T) {
 		{"hostname-with-blank.txt", "2 passed, 0 failed", "", ""},
 		{"two-worlds-no-mpi-build.txt", "8 passed, 0 failed",
 			"the launch: 2 separate runs of 2 ranks, not one of 4", "MPI=1"},
-		{"allgather-4gib-wrong-but-fast.txt", "FAILED: wrong data in 2 of 2 results, first in all_gather 4 GiB", "", "measure again"},
+		{"allgather-4gib-wrong-but-fast.txt", "FAILED: wrong data in 2 of 2 results, first in all_gather 4 GiB", "", "NCCL_PROTO=^LL128"},
 		{"human-edited-scaling-table.txt", "not checked", "", ""},
 		{"stall-after-header.txt", "nothing was measured; 1 test hung or killed before the first row",
 			"the first collective never finished", "suspect the path between GPUs"},

@@ -38,10 +38,10 @@ func TestEditedLogs(t *testing.T) {
 		name, text, want string
 		bad              bool
 	}{
-		{"two runs", head + slow + head + fast, "2.62 GB/s (#1), 10.49 GB/s (#2)", false},
-		{"many runs", strings.Repeat(head+fast, 4) + head + slow, "2.62 GB/s (#5) to 10.49 GB/s (#1) in 5 runs", false},
-		{"side by side", strings.TrimSpace(slow) + " | " + fast, "2.62 GB/s (#1), 10.49 GB/s (#2)", false},
-		{"rows from grep", slow + strings.TrimSpace(fast) + " <-- good\n", "2.62 GB/s (#1), 10.49 GB/s (#2)", false},
+		{"two runs", head + slow + head + fast, "2 runs, from 2.62 GB/s in #1 to 10.49 GB/s", false},
+		{"many runs", strings.Repeat(head+fast, 4) + head + slow, "5 runs, from 2.62 GB/s in #5 to 10.49 GB/s", false},
+		{"side by side", strings.TrimSpace(slow) + " | " + fast, "2 runs, from 2.62 GB/s in #1 to 10.49 GB/s", false},
+		{"rows from grep", slow + strings.TrimSpace(fast) + " <-- good\n", "2 runs, from 2.62 GB/s in #1 to 10.49 GB/s", false},
 		{"in a comment", "ib_read_bw -b elm\n# " + rates + "# " + rate, "5.00 GB/s per direction", false},
 		{"both ends", rates + rates + rate + rate, "1 row: complete", false},
 		{"two launchers", "0: " + slow + "[1,0]<stdout>:" + fast, "2 runs (communicators)", false},
@@ -70,7 +70,7 @@ func TestEditedLogs(t *testing.T) {
 		{"diagnosis without a topic", "NCCL DIAG [INFO] a step returned 2\n", "WARN NCCL's diagnostics: a step", false},
 		{"late node", markedDump("AllReduce", 900, 900, 500, 500), "findings straggler node n1:", false},
 		{"late one of two", markedDump("AllReduce", 900, 500), "findings straggler rank 1 of 2 on n0", false},
-		{"network breaks", ranks + head + fast + broken, "findings the network: a work request failed with status 12", true},
+		{"network breaks", ranks + head + fast + broken, "result FAIL: the network: a work request failed with status 12", true},
 		{"bold", "ib_read_bw elm\n" + rates + "65536 ... 81.00 **80.00** <- here\n", "read_bw 64 KiB: cross 10.00 GB/s", false},
 		{"only the error", "Completion with error at client\nFailed status 13: wr_id 0\n",
 			"findings a work request failed with status 13", true},

@@ -37,6 +37,9 @@ const UnusedPeerAccess = "unused peer access"
 // ImportedGPU is the key of Result.Config in which an imported result has the GPU model.
 const ImportedGPU = "gpu"
 
+// ImportedNCCLVersion is the key of Result.Config in which an imported result has NCCL's version, if its log prints that.
+const ImportedNCCLVersion = "nccl_version"
+
 // GPUModelName returns the model of the GPUs, or "" if it is unknown.
 func (r *Result) GPUModelName() string {
 	model := cmp.Or(r.Effective[GPUModel], r.Config[ImportedGPU])

@@ -149,7 +149,7 @@ func TestReportBeginsWithAcceptance(t *testing.T) {
 	wrong := recordtest.TwoNodeRun()
 	wrong[0].Wrong = new(int64(1))
 	c := (&conclusion.Attachments{Accepted: []conclusion.Acceptance{{Verdict: record.Pass, Nodes: []conclusion.NodeVerdict{{Node: "a", Verdict: record.Pass}}}}}).Conclude(wrong)
-	if c.Verdict != record.Fail || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1") || !strings.HasPrefix(c.Nodes, "PASS: 1 of 1") {
+	if c.Verdict != record.Fail || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1") || c.Nodes != "FAIL: wrong data" {
 		t.Errorf("%+v", c)
 	}
 	for _, bad := range []string{`{"verdict":"perhaps","nodes":[{"node":"a","verdict":"pass","findings":[]}]}`,

@@ -169,7 +169,7 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a),
 	}
 	p.Title = strings.Join(append([]string{"busbw"}, p.About...), ", ")
-	p.Heading, p.Summary = headline(acceptanceRows(pageRows(&c), a))
+	p.Heading, p.Summary = headline(acceptanceRows(pageRows(&c, grids != nil), a))
 	if len(plans) > 0 && len(results) == 0 && a.Empty() {
 		p.headPlans()
 	}
@@ -186,10 +186,12 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 	return p
 }
 
-// pageRows returns the rows of a conclusion. If the data was valid, the speed against the limit comes first.
-func pageRows(c *conclusion.Conclusion) [][2]string {
+// pageRows returns the rows of a conclusion. If the data was valid, the speed against the limit comes first. Above a grid, it
+// does so also if the data was not checked.
+func pageRows(c *conclusion.Conclusion, hasGrid bool) [][2]string {
 	rows := c.Rows()
-	if c.Speed == "" || c.Verdict != record.Pass || !c.OK() {
+	isUncheckedGrid := hasGrid && c.Verdict == record.Unknown && c.Nodes == ""
+	if c.Speed == "" || !c.OK() || c.Verdict != record.Pass && !isUncheckedGrid {
 		return rows
 	}
 	if c.Title != "" {
@@ -212,8 +214,11 @@ func acceptanceRows(rows [][2]string, a *conclusion.Attachments) [][2]string {
 		if rows[0][1] != worst.Conclusion().Nodes { // other files or a profile add to them
 			heading = rows[0][1] + "; " + heading
 		}
-		unjudged := slices.DeleteFunc(rows, func(r [2]string) bool { return r[0] != conclusion.UnjudgedLabel })
-		rows = append([][2]string{{conclusion.ResultLabel, heading}}, unjudged...)
+		ofAll := sliceutil.Filter(rows, func(r [2]string) bool {
+			isStepOfOtherFile := r[0] == conclusion.NextLabel && r[1] != worst.Conclusion().Next
+			return r[0] == conclusion.UnjudgedLabel || isStepOfOtherFile
+		})
+		rows = append([][2]string{{conclusion.ResultLabel, heading}}, ofAll...)
 		for _, each := range conclusion.OfEach(a.Accepted) {
 			each.Nodes = each.Title + ": " + each.Nodes
 			rows = append(rows, each.Rows()...)

@@ -91,8 +91,9 @@ func TestHTML(t *testing.T) {
 			}
 		}
 		want := map[string][]string{
-			"small":   {"<h1>all_reduce", ">30 passed, 0 failed", "Bus bandwidth by scope, 64 MiB", "memory bandwidth"},
-			"wrong":   {"Validation: FAILED: wrong data in 1 of 30 results", "17 wrong elements", "ended the connection", "warm-up did not settle"},
+			"small": {"<h1>all_reduce", ">30 passed, 0 failed", "Bus bandwidth by scope, 64 MiB", "memory bandwidth"},
+			"wrong": {"<h1>FAIL: wrong data", "FAILED: wrong data in 1 of 30 results",
+				"17 wrong elements", "ended the connection", "warm-up did not settle"},
 			"pairs":   {"gpu005 is slow", "typical: 2."},
 			"hostile": {"&lt;/script&gt;", "checks: 1 fail"},
 			"checks": {"checks: 1 fail", "reseat or replace the cable", "200 Gb/sec (2X NDR)", "gpu000, gpu004, gpu008, gpu012",

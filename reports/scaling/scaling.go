@@ -128,24 +128,6 @@ func TablesOf(results []*record.Result) (tables []*Table) {
 	return tables
 }
 
-// Setups returns, for each result, the hardware and settings that set its table apart from the others of its operation.
-func Setups(results []*record.Result) map[*record.Result]string {
-	setups := map[*record.Result]string{}
-	for _, tests := range testsByOp(results) {
-		differing := sliceutil.Filter(differingTraits(tests), trait.isOfSetup)
-		if len(differing) == 0 {
-			continue
-		}
-		for _, t := range tests {
-			setup := t.traits.describe(differing)
-			for _, r := range t.results {
-				setups[r] = setup
-			}
-		}
-	}
-	return setups
-}
-
 func testsByOp(results []*record.Result) (all [][]*test) {
 	taken := sliceutil.Filter(results, Takes)
 	machines := machinesOf(results)
@@ -154,7 +136,7 @@ func testsByOp(results []*record.Result) (all [][]*test) {
 		for _, same := range sliceutil.GroupBy(ofOp, func(r *record.Result) string { return traitsOf(r, machines).key() }) {
 			tests = append(tests, byPlacement(traitsOf(same[0], machines), same)...)
 		}
-		all = append(all, joinSingleNodes(joinFailures(tests)))
+		all = append(all, joinUnversioned(joinSingleNodes(joinFailures(tests))))
 	}
 	return all
 }
@@ -232,6 +214,45 @@ func joinSingleNodes(tests []*test) []*test {
 		}
 	}
 	return sliceutil.Filter(tests, func(t *test) bool { return t.results != nil })
+}
+
+// joinUnversioned moves the logs that do not print NCCL's version into the series that lacks their node counts, if the other logs show
+// only one version. Whether a log prints it depends on NCCL_DEBUG, which people often set only between nodes.
+func joinUnversioned(tests []*test) []*test {
+	version := trait{setting, record.ImportedNCCLVersion}
+	series := sliceutil.Filter(tests, func(t *test) bool { return t.traits[version] != "" })
+	if len(sliceutil.Distinct(sliceutil.Map(series, func(t *test) string { return t.traits[version] }))) != 1 {
+		return tests
+	}
+	slices.SortStableFunc(series, func(a, b *test) int { return len(a.traits) - len(b.traits) })
+	for _, t := range sliceutil.Filter(tests, func(t *test) bool { return t.traits[version] == "" }) {
+		for _, target := range series {
+			target.takeCounts(t, target.traits.without(func(x trait) bool { return x == version }))
+		}
+	}
+	return sliceutil.Filter(tests, func(t *test) bool { return len(t.results) > 0 })
+}
+
+// takeCounts moves the node counts that t lacks from another test, if that has the traits alike. One node needs none of the network.
+func (t *test) takeCounts(from *test, alike traits) {
+	own, offered := t.columns(), from.columns()
+	overlaps := slices.ContainsFunc(offered, func(c Column) bool { return slices.Contains(own, c) })
+	isLongerSeries := overlaps && len(offered) > len(own) // it must not lose its counts to a second test of one of them
+	fitsOneNode := alike.includes(from.traits) && maps.Equal(alike.without(trait.isOfNetwork), from.traits.without(trait.isOfNetwork))
+	if isLongerSeries || !fitsOneNode {
+		return
+	}
+	fitsAnyCount := maps.Equal(alike, from.traits)
+	moves := func(r *record.Result) bool {
+		hasCount := slices.ContainsFunc(own, func(c Column) bool { return c.Nodes == r.Nodes })
+		return r.Nodes > 0 && !hasCount && (fitsAnyCount || onOneNode(r))
+	}
+	t.results = append(t.results, sliceutil.Filter(from.results, moves)...)
+	from.results = slices.DeleteFunc(from.results, moves)
+}
+
+func (t *test) columns() []Column {
+	return sliceutil.Distinct(sliceutil.Map(t.results, func(r *record.Result) Column { return placeOf(r).Column }))
 }
 
 func (t *test) table(differing []trait) *Table {

@@ -9,6 +9,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/sliceutil"
 )
 
 const gib = 1 << 30
@@ -167,4 +168,36 @@ func TestTheLayoutsOfLogsShareATable(t *testing.T) {
 	alone, two := logged("a", 1, 1), logged("b", 2, 1)
 	alone.Layout, two.Layout = record.SharedThreads, record.Processes
 	onlyTable(t, alone, two, logged("an import of 0.12", 4, 1))
+}
+
+func TestALogWithoutAVersionJoinsTheSeriesThatLacksItsCount(t *testing.T) {
+	for name, c := range map[string]struct {
+		logs string // the nodes of each, with its version and a setting
+		want string // the nodes of each table
+	}{
+		"one node":                  {"1 2,new 4,new", "[[1 2 4]]"},
+		"any count":                 {"1,new 2 4", "[[1 2 4]]"},
+		"the series has that count": {"1 2 2,new 4,new", "[[2] [1 2 4]]"},
+		"a longer series stays":     {"1 2 4 2,new", "[[1 2 4] [2]]"},
+		"two versions":              {"1 2,new 4,old", "[[1] [2] [4]]"},
+		"a setting of the network":  {"1 8 2,new,NCCL_IB_TC 4,new,NCCL_IB_TC", "[[8] [1 2 4]]"},
+		"another setting":           {"1 2,new,NCCL_BUFFSIZE", "[[1] [2]]"},
+	} {
+		var results []record.Result
+		for _, log := range strings.Fields(c.logs) {
+			parts := append(strings.Split(log, ","), "", "")
+			r := logged(log, int(log[0]-'0'), 1)
+			r.Config[record.ImportedNCCLVersion] = parts[1]
+			if parts[2] != "" {
+				r.Config[parts[2]] = "1"
+			}
+			results = append(results, r)
+		}
+		got := sliceutil.Map(Tables(results), func(t *Table) []int {
+			return sliceutil.Map(t.Columns, func(c Column) int { return c.Nodes })
+		})
+		if fmt.Sprint(got) != c.want {
+			t.Errorf("%s: tables on %v nodes, want %s", name, got, c.want)
+		}
+	}
 }

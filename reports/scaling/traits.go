@@ -190,11 +190,6 @@ func (t trait) isOfNetwork() bool {
 	return t.kind == network || slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(t.name, prefix) })
 }
 
-// isOfSetup reports whether the trait is the data type, an option, the hardware or a setting.
-func (t trait) isOfSetup() bool {
-	return slices.Contains([]traitKind{datatype, aggregate, options, gpuModel, nicModel, systemModel, ncclVersion, setting}, t.kind)
-}
-
 // isKnownLate reports whether a log shows the trait only once its test runs.
 func (t trait) isKnownLate() bool { return t.kind == datatype || t.kind == root || t.kind == network }
 

@@ -174,6 +174,34 @@ func TestNCCLWrongOnOneRank(t *testing.T) {
 	}
 }
 
+// Each step after wrong data keeps the settings of the one before, and a report on all runs does not go back.
+func TestNCCLWrongDataLeadsFromSettingToSetting(t *testing.T) {
+	t.Parallel()
+	if !onNCCL(t, smallGPUs, "FAKENCCL_WRONG=all_reduce:3", "COLUMNS=1000") {
+		return
+	}
+	settings := []string{"NCCL_ALGO=Tree", "NCCL_PROTO=LL128"} // of two values, the later counts
+	report := []string{"report"}
+	for _, want := range []string{"NCCL_PROTO=^LL128", "NCCL_ALGO=Ring", "another version"} {
+		file := filepath.Join(t.TempDir(), "results.jsonl")
+		cmd, out, _ := clitest.Command(t, "run", "--local", "2x2", "--engine", "nccl", "--scope", "global", "--sizes", "1M", "-n", "1", "-w", "1",
+			"--output", file)
+		cmd.Env = append(cmd.Env, settings...)
+		status := clitest.ExitCode(cmd.Run())
+		report = append(report, file)
+		reported, _, _ := clitest.Run(t, report...)
+		_, next, _ := strings.Cut(out.String(), "\nnext ")
+		_, nextOfAll, _ := strings.Cut(reported, "\nnext ")
+		if status != exitFound || !strings.Contains(next, want) || !strings.Contains(nextOfAll, want) {
+			t.Fatalf("with %q: exit %d; next is %q, and %q for all runs; want %s", settings, status, next, nextOfAll, want)
+		}
+		if want == "NCCL_ALGO=Ring" && (!strings.Contains(next, "^LL128") || strings.Contains(next, "Tree")) {
+			t.Errorf("after %q, next is %q", settings, next)
+		}
+		settings = append(settings, want)
+	}
+}
+
 // Each kind of NCCL failure gives one clear message.
 func TestNCCLRefuses(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,149 @@
+package verdict
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
+	"busbw/reports/findingid"
+	"busbw/reports/imports"
+	"busbw/reports/record"
+	"busbw/reports/recordtest"
+)
+
+// A storedFile is one input of a report.
+type storedFile struct {
+	kind     string
+	records  []record.Result
+	attached conclusion.Attachments
+}
+
+// storedAcceptance returns an acceptance of one node, with a result and a step of its own.
+func storedAcceptance(run string, v record.Verdict) storedFile {
+	a := conclusion.Acceptance{Verdict: v, Run: run, Nodes: []conclusion.NodeVerdict{{Node: run, Verdict: v}}}
+	a.Said = &conclusion.Conclusion{Verdict: v, Nodes: a.Summary(), Next: "the advice of " + run}
+	r := intraRun(run, 400, 0)
+	r.Verb = record.AcceptVerb
+	return storedFile{"acceptance: " + string(v), []record.Result{r}, conclusion.Attachments{Accepted: []conclusion.Acceptance{a}}}
+}
+
+// randomFile returns a healthy or a faulty input. The limit of the profile is 345 GB/s.
+func randomFile(random *rand.Rand, run string) storedFile {
+	measured := func(kind string, change func(*record.Result)) storedFile {
+		r := intraRun(run, 380+40*random.Float64(), 0)
+		r.Verb = record.RunVerb
+		if random.IntN(2) == 0 {
+			r.Verb, r.Source, r.Stated = "", record.ImportedSource+"nccl-tests", &record.Stated{}
+		}
+		change(&r)
+		return storedFile{kind: kind, records: []record.Result{r}}
+	}
+	checked := func(v record.Verdict) storedFile {
+		f := record.Finding{ID: findingid.Memlock, Verdict: v, Node: run, Subject: "limit", Got: "64 KiB", Remedy: "raise it"}
+		return storedFile{kind: "check: " + string(v), attached: conclusion.Attachments{Findings: []record.Finding{f}}}
+	}
+	all := []storedFile{
+		storedAcceptance(run, record.Pass), storedAcceptance(run, record.Warn), storedAcceptance(run, record.Unknown),
+		storedAcceptance(run, record.Fail), checked(record.Warn), checked(record.Fail),
+		measured("healthy", func(*record.Result) {}),
+		measured("wrong data", func(r *record.Result) { r.Wrong = new(int64(1 + random.IntN(9))) }),
+		measured("error", func(r *record.Result) { r.Error, r.Seconds, r.Source = "no memory", nil, "busbw" }),
+		measured("below --min", func(r *record.Result) { r.Minimum = 450 }),
+		measured("below the profile", func(r *record.Result) { r.Seconds[0] *= 2 }),
+		{kind: "healthy pairs", records: pairTest(run, func(*record.Result) {})},
+		{kind: "slow pairs", records: pairTest(run, func(r *record.Result) { r.PairLimits = &record.PairLimits{GBps: 49} })},
+	}
+	return all[random.IntN(len(all))]
+}
+
+func ofStoredFiles(p *profile.Profile, files ...storedFile) conclusion.Conclusion {
+	var loaded imports.Loaded
+	for _, f := range files {
+		loaded.Records = slices.Concat(loaded.Records, f.records)
+		loaded.Attachments.Add(f.attached)
+	}
+	return OfFiles([]string{"files"}, &loaded, p).Conclusion
+}
+
+func TestAFailingFileGivesTheFirstLineAndTheStep(t *testing.T) {
+	h100, err := profile.Builtin("hgx-h100-ndr")
+	if err != nil {
+		t.Fatal(err)
+	}
+	seeds := uint64(1000)
+	if testing.Short() {
+		seeds = 150
+	}
+	for seed := range seeds {
+		random := rand.New(rand.NewPCG(seed, 0))
+		files := []storedFile{randomFile(random, "a"), randomFile(random, "b")}
+		var p *profile.Profile
+		if slices.ContainsFunc(files, func(f storedFile) bool { return f.kind == "below the profile" }) {
+			p = h100
+		}
+		what := fmt.Sprintf("seed %d, %s and %s", seed, files[0].kind, files[1].kind)
+		both := ofStoredFiles(p, files...)
+		if (both.Verdict == record.Fail) != strings.HasPrefix(both.Nodes, "FAIL: ") {
+			t.Errorf("%s: the verdict is %s, and the first line %q", what, both.Verdict, both.Nodes)
+		}
+		for i, f := range files {
+			alone, other := ofStoredFiles(p, f), ofStoredFiles(p, files[1-i])
+			if alone.Failed() && !both.Failed() || !alone.OK() && both.OK() {
+				t.Errorf("%s: %q hides %q", what, both.Nodes, alone.Nodes)
+			}
+			if !alone.Failed() || other.Failed() {
+				continue
+			}
+			isRecounted := len(f.attached.Accepted) > 0 && len(files[1-i].attached.Accepted) > 0 || len(f.attached.Findings) > 0
+			hasLine := both.Verdict == alone.Verdict && (isRecounted || strings.HasPrefix(both.Nodes, alone.Nodes))
+			hasStep := both.Next == alone.Next || p != nil && alone.Next != "" && strings.HasSuffix(both.Next, alone.Next) // after what p assumes
+			if !hasLine || !hasStep {
+				t.Errorf("%s: %q and %q, want %q and %q", what, both.Nodes, both.Next, alone.Nodes, alone.Next)
+			}
+		}
+	}
+}
+
+// loggedOnA100 returns the log of a healthy all_reduce.
+func loggedOnA100(nodes, ranks int) record.Result {
+	return recordtest.Imported(func(r *record.Result) {
+		r.Run, r.Nodes, r.Ranks, r.Bytes, r.Scope = fmt.Sprint("log", ranks), nodes, ranks, 8<<30, record.GlobalScope
+		r.Seconds = []float64{max(1, 2*(1-1/float64(ranks))) * (8 << 30) / 230e9}
+		r.Config = map[string]string{record.ImportedGPU: "NVIDIA A100-SXM4-80GB"}
+		if nodes == 1 {
+			r.Scope = record.IntraScope
+		}
+	})
+}
+
+func TestAProfileKeepsTheExpectationThatNoLimitReplaces(t *testing.T) {
+	a100, err := profile.Builtin("hgx-a100-hdr")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ranks, isKept := range map[int]bool{1: true, 4: true, 8: false} {
+		log := storedFile{records: []record.Result{loggedOnA100(1, ranks)}}
+		plain, judged := ofStoredFiles(nil, log), ofStoredFiles(a100, log)
+		if plain.Expected == "" || (judged.Expected != "") != isKept || judged.Next != plain.Next {
+			t.Errorf("%d ranks: %q and %q; without the profile %q and %q", ranks, judged.Expected, judged.Next, plain.Expected, plain.Next)
+		}
+	}
+	both := storedFile{records: []record.Result{loggedOnA100(1, 1), loggedOnA100(1, 8)}}
+	if c := ofStoredFiles(a100, both); c.Next != "" {
+		t.Errorf("one rank and a judged node: next is %q", c.Next)
+	}
+}
+
+func TestOnlyAWholeSeriesOfLogsLeadsToAPlan(t *testing.T) {
+	for isCut, want := range map[bool]conclusion.StepKind{false: conclusion.StepPlan, true: conclusion.StepWholeLog} {
+		logs := []record.Result{loggedOnA100(1, 8), loggedOnA100(2, 16)}
+		logs[1].Stated.Cut = isCut
+		if c := ofStoredFiles(nil, storedFile{records: logs}); c.Step().Kind != want || !strings.Contains(c.Expected, "--network") {
+			t.Errorf("cut %t: %q and %q", isCut, c.Expected, c.Next)
+		}
+	}
+}
