@@ -108,3 +108,13 @@ func TestTestsWithoutAGridKeepTheirSpeed(t *testing.T) {
 		t.Error(c.Speed)
 	}
 }
+
+func TestRunsThatKeepTheirTablesHaveTheSpeedOfTheLast(t *testing.T) {
+	run := func(id string) []record.Result {
+		return recordtest.Modify(recordtest.HGXH100(2).Run(record.NativeEngine), func(r *record.Result) { r.Run, r.Verb = id, record.RunVerb })
+	}
+	earlier, last := run("earlier"), run("last")
+	if got, want := Summarize(append(earlier, last...)).Speed, Summarize(last).Speed; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
+}

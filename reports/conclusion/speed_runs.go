@@ -41,6 +41,11 @@ func (c *Conclusion) setSpeedOfRuns(results []record.Result, measurements []reco
 	if len(runs) < 2 && !isSeries {
 		return
 	}
+	tests := gridTests(sliceutil.Filter(sliceutil.Pointers(results), (*record.Result).IsOfRunOrImport))
+	hasSeveralColumns := isSeries || slices.ContainsFunc(tests, func(t *gridTest) bool { return len(t.Columns) > 1 })
+	if !hasSeveralColumns && len(counts)-sliceutil.Count(counts, comparesScopes) < 2 { // the report has no grid
+		return
+	}
 	var fastest, limited []*record.Measurement
 	for _, ms := range counts {
 		for _, h := range headlines(sliceutil.Values(ms)) {
@@ -55,7 +60,6 @@ func (c *Conclusion) setSpeedOfRuns(results []record.Result, measurements []reco
 	if len(runs) > 1 {
 		c.Limit = limitOfRuns(limited, prefix)
 	}
-	tests := gridTests(sliceutil.Filter(sliceutil.Pointers(results), (*record.Result).IsOfRunOrImport))
 	parts := sliceutil.Map(tests, func(t *gridTest) speedPart { return t.describe(prefix) })
 	parts = append(parts, describeRuns(sliceutil.Filter(fastest, func(m *record.Measurement) bool {
 		isStartOfSeries := isSeries && m.Ranks == 1 // it moves no data
@@ -71,6 +75,11 @@ func (c *Conclusion) setSpeedOfRuns(results []record.Result, measurements []reco
 	if !isSeries {
 		c.allTests = all
 	}
+}
+
+// comparesScopes reports whether a busbw run has measured within each of several nodes, so that no grid replaces its table.
+func comparesScopes(run []*record.Measurement) bool {
+	return slices.ContainsFunc(run, func(m *record.Measurement) bool { return !m.IsImported() && scaling.IsOfEachNode(&m.Result) })
 }
 
 // describeRuns lists the runs of tests that have no grid, such as those of links, or of an unknown operation.

@@ -50,7 +50,7 @@ func splitGrids(results []record.Result) (grids *measuredGrids, runs [][]record.
 		}
 	}
 	tables := scaling.TablesOf(slices.Concat(shown...))
-	tables = slices.DeleteFunc(tables, func(t *scaling.Table) bool { return isOfEachNode(&t.Cells[0].Result) })
+	tables = slices.DeleteFunc(tables, func(t *scaling.Table) bool { return scaling.IsOfEachNode(&t.Cells[0].Result) })
 	hasSeveralColumns := slices.ContainsFunc(tables, func(t *scaling.Table) bool { return len(t.Columns) > 1 })
 	if len(tables) == 0 || !hasSeveralColumns && len(replacedFiles) < 2 {
 		return nil, sliceutil.Map(all, sliceutil.Values)
@@ -91,15 +91,10 @@ func belongsInScaling(r *record.Result) bool {
 	return isOfRun && !r.IsPrediction() && r.Source != compare.FromTraining
 }
 
-// isOfEachNode reports whether several nodes were measured side by side, which says nothing about their number.
-func isOfEachNode(r *record.Result) bool {
-	return r.Scope == record.IntraScope && r.Nodes > 1 && r.Groups > 1
-}
-
 // needsNoTable reports whether a grid has r, or r moved no data and has no fault.
 func needsNoTable(r *record.Result) bool {
 	isEmpty := r.Ranks == 1 || r.Bytes == 0 && len(r.Seconds) > 0
-	return scaling.Takes(r) && !isOfEachNode(r) || isEmpty && !scaling.HasFault(r)
+	return scaling.Takes(r) && !scaling.IsOfEachNode(r) || isEmpty && !scaling.HasFault(r)
 }
 
 // maxGridNotes bounds each list of notes around the grids.

@@ -114,6 +114,12 @@ func Takes(r *record.Result) bool {
 	return isCollective && hasOutcome && r.Ranks > 1 && r.Bytes > 0
 }
 
+// IsOfEachNode reports whether several nodes were measured side by side, which says nothing about their number. A report keeps the
+// run's own table for that.
+func IsOfEachNode(r *record.Result) bool {
+	return r.Scope == record.IntraScope && r.Nodes > 1 && r.Groups > 1
+}
+
 // Tables arranges the results that it Takes. The tables of an operation are adjacent, in the order of their first results.
 func Tables(results []record.Result) []*Table { return TablesOf(sliceutil.Pointers(results)) }
 
