@@ -86,7 +86,7 @@ func sweepAdvice(m, next *record.Measurement) (command, flags string) {
 	case op.Reduces(), op == collectives.AllGather, op == collectives.Broadcast:
 		flags += " --op " + textfmt.ShellQuote(op.String())
 		if m.Average != "" && m.Mode == record.Pipelined { // waiting after each collective could hide it
-			flags += " --as " + record.NCCLTestsProgram(op.String())
+			flags += " --as " + textfmt.ShellQuote(record.NCCLTestsProgram(op.String()))
 		}
 	default: // NCCL_PROTO does not apply to sends and receives
 		return "", ""
