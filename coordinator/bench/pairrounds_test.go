@@ -66,7 +66,7 @@ func TestRefineSeparatesGroups(t *testing.T) {
 			t.Fatalf("%+v, %v", r, err)
 		}
 		if got := r.Culprits[0].Subject(); !broken && (len(r.Culprits) != 1 ||
-			!strings.HasPrefix(got, "uplink between {n0, n8, n16, n24 and 4 more}") || together < 2 || together > 60) {
+			!strings.HasPrefix(got, "uplink between {n[0,8],n[16,24,32,40,48,56]}") || together < 2 || together > 60) {
 			t.Errorf("%s, after %d cases more of many pairs", got, together)
 		} else if broken && (r.Culprits[0].Kind != pairs.Undecided || together > 60) {
 			t.Errorf("%s, after %d broken cases; want it undecided", got, together)

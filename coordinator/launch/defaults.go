@@ -22,7 +22,7 @@ func (p *Spec) ApplyDefaults(own map[string]string, home string) error {
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		p.applyOwn(name, own)
 	}
-	for _, s := range settings.ReadConfFiles(settings.ConfFilePaths(p.Variables()[ncclenv.ConfFileName], home)) {
+	for _, s := range settings.ReadConfFiles(settings.ConfFilePaths(ncclenv.From(p.Variables()).ConfFile, home)) {
 		if err := p.applyFile(s); err != nil {
 			return err
 		}
