@@ -524,3 +524,31 @@ func TestAJSONReportListsOneDeviceOfEachProcess(t *testing.T) {
 		t.Errorf("%d ranks on %d nodes in scope %q, want 16 on 2 in global", r.Ranks, r.Nodes, r.Scope)
 	}
 }
+
+func TestVersionAfterATestThatDidNotEnd(t *testing.T) {
+	const (
+		table = "#  Rank  0 Group  0 Pid 7 on a device  0 [0x1b] H100\n#  Rank  1 Group  0 Pid 8 on b device  0 [0x1b] H100\n" +
+			"# size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n"
+		row     = "1000000 250000 float sum -1 100.0 10.00 10.00 0 100.0 10.00 10.00 0\n"
+		summary = "# Out of bounds values : 0 OK\n# Avg bus bandwidth : 10\n"
+		failure = "a: Test NCCL failure common.cu:401 'remote process exited or there was a network error / '\n"
+	)
+	head := func(minor int, op string, iters int) string {
+		return fmt.Sprintf("# nccl-tests version 2.%d.6 nccl-headers=2%[1]d07 nccl-library=2%[1]d07\n# Collective test starting: %s_perf\n"+
+			"# nThread 1 nGpus 1 minBytes 1000000 maxBytes 1000000 step: 2(factor) warmup iters: 5 iters: %d validation: 1\n", minor, op, iters)
+	}
+	for name, first := range map[string]string{
+		"failed before its rows": head(17, "alltoall", 20) + table + failure,
+		"failed after a row":     head(17, "all_reduce", 20) + table + row + failure,
+		"hung":                   head(17, "alltoall", 20) + table,
+		"other settings":         head(17, "all_reduce", 50) + table + failure,
+		"ended":                  head(17, "all_reduce", 20) + table + row + summary,
+	} {
+		_, all := importText(t, first+head(18, "all_reduce", 20)+table+row+summary)
+		for i, want := range map[int]string{0: "2.17.6", len(all) - 1: "2.18.6"} {
+			if got := all[i].Config["nccl_tests"]; got != want {
+				t.Errorf("%s: record %d has version %q, expected %s", name, i, got, want)
+			}
+		}
+	}
+}

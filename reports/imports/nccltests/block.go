@@ -182,7 +182,7 @@ func (s *Reader) beforeBanner(b banner) {
 	started := blk.starts > 1 // that line precedes the banner, so it belongs to the next block
 	blk.starts = min(blk.starts, 1)
 	s.Finish()
-	if blk.headers == 0 { // the versions of the next test have been printed by now
+	if blk.headers == 0 && len(s.version) == 0 { // NCCL's version for the next test may have been printed by now
 		s.version = maps.Clone(blk.version)
 	}
 	if started {

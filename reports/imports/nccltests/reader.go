@@ -213,6 +213,8 @@ func (s *Reader) parseSetup(t []byte) bool {
 	if b, ok := parseBanner(t); ok {
 		s.beforeBanner(b)
 		blk := s.blockFor(onBanner)
+		maps.Copy(blk.version, s.version) // the run may have joined an open block
+		clear(s.version)
 		if s.hold(blk) {
 			blk.banners = append(blk.banners, b)
 		}
@@ -317,8 +319,9 @@ func (s *Reader) parseNotice(t []byte) bool {
 func (s *Reader) parseVersion(t []byte) bool {
 	if m := testVersion.FindSubmatch(t); m != nil {
 		lib, _ := token.Int(m[3])
-		s.setVersion("nccl_tests", string(m[1]))
-		s.setVersion("nccl_version", nccllog.FormatVersion(lib))
+		// This is the first line of a test, so an open block may be that of an earlier one, which has failed.
+		s.setVersionIn(s.version, "nccl_tests", string(m[1]))
+		s.setVersionIn(s.version, "nccl_version", nccllog.FormatVersion(lib))
 		return true
 	}
 	if library, version, ok := nccllog.ParseVersion(t); ok {
@@ -352,17 +355,21 @@ func (s *Reader) parseCommandLine(t []byte) bool {
 
 // setVersion records a version for the open test, or else for the next one.
 func (s *Reader) setVersion(name, v string) {
+	if s.block != nil && !s.block.closed() {
+		s.setVersionIn(s.block.version, name, v)
+	} else {
+		s.setVersionIn(s.version, name, v)
+	}
+}
+
+func (s *Reader) setVersionIn(versions map[string]string, name, v string) {
 	if len(v) > 80 {
 		return
 	}
 	if name == "nccl_version" {
 		s.NCCL.Version = v
 	}
-	if s.block != nil && !s.block.closed() {
-		s.block.version[name] = v
-		return
-	}
-	s.version[name] = v
+	versions[name] = v
 }
 
 // parseContinued reports whether t is one of several lines of a command. It records its variables for that command only.
