@@ -103,7 +103,7 @@ func AllPorts(hcas []HCA) iter.Seq2[HCA, Port] {
 }
 
 func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
-	names, err := listDir(root, sysfsDevices)
+	names, err := listSubdirs(root, sysfsDevices)
 	if err != nil {
 		return nil, err
 	}
@@ -136,7 +136,7 @@ func readHCAs(root fs.FS, tables bool) ([]HCA, error) {
 		if n, err := strconv.Atoi(ReadAttr(root, dir, "device/numa_node")); err == nil && n >= 0 {
 			h.NUMA = &n
 		}
-		nums, err := listDir(root, path.Join(dir, "ports"))
+		nums, err := listSubdirs(root, path.Join(dir, "ports"))
 		if err != nil {
 			return nil, err
 		}
@@ -216,6 +216,16 @@ func listDir(root fs.FS, dir string) ([]string, error) {
 		return nil, err
 	}
 	return sliceutil.Map(es, fs.DirEntry.Name), nil
+}
+
+// listSubdirs is like listDir, without plain files. In a copy of sysfs, another program may have added some.
+func listSubdirs(root fs.FS, dir string) ([]string, error) {
+	es, err := fs.ReadDir(root, dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	es = slices.DeleteFunc(es, func(e fs.DirEntry) bool { return e.Type().IsRegular() })
+	return sliceutil.Map(es, fs.DirEntry.Name), err
 }
 
 // ReadAttr returns the trimmed content of a file of sysfs or procfs, or "" if it cannot be read.

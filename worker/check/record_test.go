@@ -393,7 +393,8 @@ func TestReplayOfADamagedCopy(t *testing.T) {
 	asText := func(at string) error {
 		return errors.Join(os.Remove(at), os.WriteFile(at, []byte("../devices"), 0o644))
 	}
-	for _, dir := range []string{eachOf(filetree.Link, os.Remove), eachOf(filetree.Link, asText)} {
+	dangle := func(at string) error { return errors.Join(os.Remove(at), os.Symlink("pci0000_00", at)) }
+	for _, dir := range []string{eachOf(filetree.Link, os.Remove), eachOf(filetree.Link, asText), eachOf(filetree.Link, dangle)} {
 		if _, _, err := ReadRoot("", dir); !errors.Is(err, errLostLinks) {
 			t.Errorf("without links: %v", err)
 		}
@@ -401,12 +402,16 @@ func TestReplayOfADamagedCopy(t *testing.T) {
 	dir := eachOf(filetree.Dir, func(at string) error {
 		return errors.Join(os.WriteFile(at+"/.DS_Store", []byte("\x00\x00\x00\x01Bud1"), 0o644), os.WriteFile(at+"/._1", nil, 0o644))
 	})
+	ports, _ := filepath.Glob(dir + "/sys/class/infiniband/*/ports")
+	for _, at := range append(ports, dir+"/sys/class/infiniband") {
+		writeBelow(t, at, "Thumbs.db", "x")
+	}
 	n, o, err := ReadRoot("", dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := Run(t.Context(), n, o); !reflect.DeepEqual(got, found) {
-		t.Errorf("with the files of macOS:\n%q\nexpected\n%q", verdictsByID(got), verdictsByID(found))
+		t.Errorf("with the files of macOS and Windows:\n%q\nexpected\n%q", verdictsByID(got), verdictsByID(found))
 	}
 	if err := os.Remove(filepath.Join(dir, pciDir, "0000:19:00.0")); err != nil {
 		t.Fatal(err)

@@ -143,18 +143,23 @@ func notANodesDirectory(dir string) error {
 }
 
 // errLostLinks is about a recording that would otherwise pass, as a machine without any device.
-var errLostLinks = errors.New("this copy has lost the symbolic links below sys/, as in a zip file or on Windows: " +
+var errLostLinks = errors.New("this copy has lost the symbolic links below sys/ or their targets, as in a zip file or on Windows: " +
 	"unpack the selftest's archive with tar xf, on Linux or macOS")
 
-// hasLinks reports whether there is a symbolic link below sys.
-func hasLinks(files fs.FS) (found bool) {
-	_ = fs.WalkDir(files, "sys", func(_ string, e fs.DirEntry, err error) error { // it passes over what it cannot read
-		if found = err == nil && e.Type() == fs.ModeSymlink; found {
-			return fs.SkipAll
+// countLinks counts the symbolic links below sys that have a target, and those that have none.
+func countLinks(files fs.FS) (whole, dangling int) {
+	_ = fs.WalkDir(files, "sys", func(name string, e fs.DirEntry, err error) error { // it passes over what it cannot read
+		if err != nil || e.Type() != fs.ModeSymlink {
+			return nil
+		}
+		if _, err := fs.Stat(files, name); err == nil {
+			whole++
+		} else {
+			dangling++
 		}
 		return nil
 	})
-	return found
+	return whole, dangling
 }
 
 func replay(name string, files fs.FS) (*node.Node, Options, error) {
@@ -171,7 +176,7 @@ func replay(name string, files fs.FS) (*node.Node, Options, error) {
 	if err != nil {
 		return nil, Options{}, err
 	}
-	if !in.NoLinks && !hasLinks(files) {
+	if whole, dangling := countLinks(files); !in.NoLinks && whole <= dangling { // an edit leaves only a few dangling
 		return nil, Options{}, errLostLinks
 	}
 	return &node.Node{Name: name, Root: in.Replay(files), GPUs: in.GPUs, NoGPUs: in.NoGPUs, DataDirect: in.DataDirect}, in.options(), nil
