@@ -18,6 +18,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -230,6 +231,7 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 
 // checkCaptures checks the saved output in --from.
 func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Finding, error) {
+	warn(errs, inputs.LeftOutOfTrees(f.from))
 	return capture.CheckFiles(f.from, capture.CheckOptions{
 		Stdin: stdin, Gbps: f.rate, Judge: f.judge, Warn: func(warnings []string) { warn(errs, warnings) },
 	})

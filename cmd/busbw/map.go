@@ -19,6 +19,7 @@ import (
 	"busbw/reports/atomicfile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
@@ -226,6 +227,7 @@ func readTexts(names []string, errs io.Writer) (out []namedText, err error) {
 			if err != nil {
 				return nil, err
 			}
+			warn(errs, inputs.LeftOut(name))
 			files = dir.Others
 		}
 		for _, file := range files {

@@ -20,6 +20,7 @@ import (
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/settings"
 	"busbw/coordinator/verdict"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 )
 
@@ -92,7 +93,9 @@ run is incomplete or --min matches no value.`,
 			f.StrictBudget = cmd.Flags().Changed("budget")
 			f.invocation, f.isGiven = invocation(cmd, f.targetFlags()), cmd.Flags().Changed
 			if f.from != "" {
-				return f.judge(append([]string{f.from}, args...), cmd.InOrStdin(), cmd.OutOrStdout())
+				files := append([]string{f.from}, args...)
+				warn(cmd.ErrOrStderr(), inputs.LeftOutOfTrees(files))
+				return f.judge(files, cmd.InOrStdin(), cmd.OutOrStdout())
 			}
 			return f.run(cmd.Context(), cmd.OutOrStdout(), f.setup(cmd.ErrOrStderr()))
 		},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -86,6 +87,11 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 		c = v.Standalone().Final
 	}
 	shown.Final = c
+	if format == fmtutil.HTMLFormat || format == fmtutil.MarkdownFormat { // their readers do not see the warnings
+		noted := *c
+		noted.AddNote(strings.Join(loaded.LeftOut, "; "))
+		shown.Final = &noted
+	}
 	shown.Findings = slices.Concat(shown.Findings, logged, measure.MissingGPUFindings(loaded.Records), attachedLimits(v.Limits, format))
 	records := all
 	if format == fmtutil.JSONFormat {

@@ -15,6 +15,7 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/textfmt"
@@ -73,6 +74,7 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	if err != nil {
 		return err
 	}
+	warn(errs, inputs.LeftOut(dir))
 	margin, err := percent(marginOf(&s.Manifest))
 	if err != nil {
 		return fmt.Errorf("%s: its margin: %w", dir, err)

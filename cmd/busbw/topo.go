@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -146,6 +147,7 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 	case !f.cluster.isLocal():
 		r, err = f.queryCluster(cmd.Context(), cmd.ErrOrStderr())
 	case len(f.files) > 0:
+		warn(cmd.ErrOrStderr(), inputs.LeftOutOfTrees(f.files))
 		var skipped []string
 		r.Nodes, skipped, err = capture.ReadTopologies(f.files, cmd.InOrStdin())
 		r.Unjudged = unjudgedParts(skipped, "no matrix")

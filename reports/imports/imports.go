@@ -85,6 +85,7 @@ type Loaded struct {
 	Ends        Ends // how the runs of a log ended
 
 	Subdirectories []string // that were read in place of a directory
+	LeftOut        []string // a line for each directory of which something was not read; Warnings has them too
 }
 
 // SelectResults sets Results from Records. It must follow each change to them, because Results may be a copy.

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"busbw/reports/conclusion"
@@ -85,5 +86,5 @@ func ReadAcceptance(dir string) (report conclusion.Acceptance, results []record.
 	if errors.Is(err, errNoResults) {
 		err = nil
 	}
-	return l.Attachments.Accepted[0], results, append(l.Warnings, warnings...), err
+	return l.Attachments.Accepted[0], results, slices.Concat(leftOutOf(dir, false, nil), l.Warnings, warnings), err
 }

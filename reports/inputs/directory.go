@@ -20,74 +20,28 @@ import (
 const (
 	maxReportFiles = 512 // more results files than a sweep of settings writes
 	maxLogFiles    = 20_000
-
-	// A warning has this many names for each reason. It gives only examples of files, because those were seen to hold no test.
-	maxNamedFiles       = 2
-	maxNamedDirectories = 100
 )
 
 // Expand replaces each directory among names by its results files, or else by its logs, or else by those of its subdirectories.
 // leftOut has a line for each directory of which something is not read.
 func Expand(names []string) (files, leftOut []string, err error) {
+	named := absolutePaths(names)
 	for _, name := range names {
 		if name == "-" || !isDir(name) {
 			files = append(files, name)
 			continue
 		}
-		found, omitted, err := expandTree(name)
+		found, omitted, err := expandTree(name, named)
 		if err != nil {
 			return nil, leftOut, err
 		}
-		files = append(files, found...)
-		if len(omitted) > 0 {
-			leftOut = append(leftOut, textfmt.Printable(name)+": left out "+strings.Join(omitted, ", "))
-		}
+		files, leftOut = append(files, found...), append(leftOut, omitted...)
 		if len(found) == 0 {
 			return nil, leftOut, fmt.Errorf("%s: %w: expected results files, logs of a benchmark or dumps of NCCL Inspector "+
 				"(busbw check --from reads captures of nodes)", name, errNoResults)
 		}
 	}
 	return files, leftOut, nil
-}
-
-// An omission is a reason to leave out an entry of a directory.
-type omission struct {
-	noun, reason string
-	maxNames     int
-}
-
-// omissions holds the paths that are left out, in the order of their reasons.
-type omissions struct {
-	reasons []omission
-	paths   map[omission][]string
-}
-
-func (o *omissions) addFiles(noun, reason string, paths []string) {
-	o.add(omission{noun, reason, maxNamedFiles}, paths)
-}
-
-func (o *omissions) add(why omission, paths []string) {
-	if len(paths) == 0 {
-		return
-	}
-	if o.paths == nil {
-		o.paths = map[omission][]string{}
-	}
-	if o.paths[why] == nil {
-		o.reasons = append(o.reasons, why)
-	}
-	o.paths[why] = append(o.paths[why], paths...)
-}
-
-// describe returns a text for each reason. It names files as dir shows them.
-func (o *omissions) describe(dir string) (texts []string) {
-	for _, why := range o.reasons {
-		names := sliceutil.Map(o.paths[why], func(path string) string {
-			return textfmt.SanitizeCell(strings.TrimPrefix(path, filepath.Clean(dir)+string(filepath.Separator)))
-		})
-		texts = append(texts, fmt.Sprintf("%s %s (%s)", textfmt.Count(len(names), why.noun), why.reason, textfmt.List(names, why.maxNames)))
-	}
-	return texts
 }
 
 // A listing collects the files that one argument stands for.
@@ -99,12 +53,12 @@ type listing struct {
 }
 
 // expandTree returns the first of these that has results: a directory, its subdirectories, and the documents of both.
-func expandTree(name string) (files, omitted []string, err error) {
-	var l listing
+func expandTree(name string, named map[string]bool) (files, omitted []string, err error) {
+	l := listing{omitted: omissions{named: named}}
 	if err := l.addTree(name); err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
-	return l.files, l.omitted.describe(name), nil
+	return l.files, l.omitted.warning(name), nil
 }
 
 func (l *listing) addTree(name string) error {
@@ -115,7 +69,7 @@ func (l *listing) addTree(name string) error {
 	if err != nil {
 		return err
 	}
-	l.omitted.add(omission{"subdirectory", "not read", maxNamedDirectories}, slices.DeleteFunc(below, isConfirmation))
+	l.omitted.addSubdirectories(below)
 	if len(l.files) == 0 {
 		return l.addLogs(l.documents)
 	}
@@ -123,26 +77,30 @@ func (l *listing) addTree(name string) error {
 	return nil
 }
 
-// isConfirmation reports whether dir holds the launches with which a sweep has confirmed its advice. It is part of the sweep.
-func isConfirmation(dir string) bool {
-	_, err := os.Stat(filepath.Join(filepath.Dir(dir), store.SweepManifest))
-	return err == nil && strings.HasPrefix(filepath.Base(dir), "confirm-")
+// A directory is what its entries stand for.
+type directory struct {
+	store.Directory
+	hasDumps              bool     // of NCCL Inspector, and no results files
+	subdirectories, links []string // the visible ones, in natural order
 }
 
-// subdirectoriesAndLinks returns the visible ones of dir, in natural order.
-func subdirectoriesAndLinks(dir string) (subdirectories, links []string, err error) {
-	entries, err := os.ReadDir(dir)
+func readDirectory(name string) (d directory, err error) {
+	if d.Directory, err = store.ReadDirectory(name); err != nil {
+		return d, err
+	}
+	d.hasDumps = len(d.Results) == 0 && imports.HasDumps(name)
+	entries, err := os.ReadDir(name)
 	slices.SortFunc(entries, func(a, b fs.DirEntry) int { return textfmt.CompareNatural(a.Name(), b.Name()) })
 	for _, e := range entries {
-		switch path := filepath.Join(dir, e.Name()); {
+		switch path := filepath.Join(name, e.Name()); {
 		case strings.HasPrefix(e.Name(), "."):
 		case e.IsDir():
-			subdirectories = append(subdirectories, path)
+			d.subdirectories = append(d.subdirectories, path)
 		case e.Type() == fs.ModeSymlink:
-			links = append(links, path)
+			d.links = append(d.links, path)
 		}
 	}
-	return subdirectories, links, err
+	return d, err
 }
 
 // addDirectories adds the results files of each directory, or else its dumps or its logs, and returns their subdirectories.
@@ -151,28 +109,23 @@ func (l *listing) addDirectories(names []string) (below []string, err error) {
 	var others []string
 	stored := 0
 	for _, name := range names {
-		dir, err := store.ReadDirectory(name)
+		dir, err := readDirectory(name)
 		if err != nil {
 			return nil, err
 		}
-		subdirectories, links, err := subdirectoriesAndLinks(name)
-		if err != nil {
-			return nil, err
-		}
-		below = append(below, subdirectories...)
-		unread := sliceutil.Filter(links, isDir)
+		below = append(below, dir.subdirectories...)
 		switch stored += len(dir.Results); {
 		case stored > maxReportFiles:
 			return nil, fmt.Errorf("%d files; name those that the report should show (busbw results --dir %s lists them)",
 				stored, textfmt.ShellQuote(name))
 		case len(dir.Results) > 0:
-			l.addResults(dir)
-		case imports.HasDumps(name):
-			l.files, unread = append(l.files, name), links // their reader takes only regular files
+			l.addResults(dir.Directory)
+		case dir.hasDumps:
+			l.files = append(l.files, name)
 		default:
 			others = append(others, dir.Others...)
 		}
-		l.omitted.add(omission{"link", "not followed", maxNamedDirectories}, unread)
+		l.omitted.addEntries(dir, len(dir.Results) == 0)
 		if n := len(others) + len(l.documents); n > maxLogFiles {
 			return nil, fmt.Errorf("%d files, expected at most %d; name those to read", n, maxLogFiles)
 		}
@@ -187,8 +140,6 @@ func (l *listing) addResults(dir store.Directory) {
 	if dir.Report != "" {
 		l.files = append(l.files, dir.Report)
 	}
-	isLog := func(path string) bool { return !isDocument(path) && !textio.IsBinary(path) && survey(path, nil).isLog }
-	l.omitted.addFiles("log", "beside results files", sliceutil.Filter(dir.Others[:min(len(dir.Others), maxLogFiles)], isLog))
 }
 
 // isDocument reports whether the last suffix is that of Markdown or source code. Schedulers name a job's log run.sh.o4711.

@@ -138,6 +138,12 @@ func TestExpandNamesEachUnreadDirectory(t *testing.T) {
 		{"a.log .far/b.log b.log>.far/b.log", "a.log b.log", ""},
 		{"sweep.json a.jsonl confirm-01/a.jsonl", "a.jsonl", ""},
 		{"a.jsonl confirm-01/a.jsonl", "a.jsonl", "1 subdirectory not read (confirm-01)"},
+		{"report.json results.jsonl.zst junit.xml report.md nccl.log", "results.jsonl.zst report.json", "1 log not read (nccl.log)"},
+		{"sweep.json a.jsonl nccl_tuner.conf skipped.txt a.out b c.txt", "a.jsonl", "3 logs not read (a.out, b, c.txt)"},
+		{"a.log run8>gone nccl-2.18>gone", "a.log", "2 links without a target (nccl-2.18, run8)"},
+		{"a.jsonl x.log>gone", "a.jsonl", "1 link without a target (x.log)"},
+		{"a.jsonl b.jsonl.zst>gone", "a.jsonl b.jsonl.zst", ""}, // its reader fails
+		{"a.log job.o47>gone last>gone.log stdout>gone x.log.1>gone", "a.log job.o47 last stdout x.log.1", ""},
 	} {
 		dir := t.TempDir()
 		for entry := range strings.FieldsSeq(c.tree) {
@@ -155,7 +161,7 @@ func TestExpandNamesEachUnreadDirectory(t *testing.T) {
 		}
 		files, leftOut, err := Expand([]string{dir})
 		read := strings.ReplaceAll(strings.Join(files, " "), dir+"/", "")
-		named := strings.TrimPrefix(strings.Join(leftOut, "\n"), dir+": left out ")
+		named, _, _ := strings.Cut(strings.TrimPrefix(strings.Join(leftOut, "\n"), dir+": left out "), "; ") // without the advice
 		if read != c.read || named != c.named || (err != nil) != (c.read == "") {
 			t.Errorf("%s: read %q, and named %q, %v; expected %q and %q", c.tree, read, named, err, c.read, c.named)
 		}

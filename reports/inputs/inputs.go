@@ -27,9 +27,7 @@ func Load(names []string) (imports.Loaded, error) {
 // LoadChecked is like [Load], and has a new checker read each log.
 func LoadChecked(names []string, newChecker func() imports.Checker) (all imports.Loaded, err error) {
 	files, leftOut, err := Expand(names)
-	if len(leftOut) > 0 {
-		all.Warnings = []string{strings.Join(leftOut, "; ")} // similar warnings would be merged
-	}
+	all.LeftOut, all.Warnings = leftOut, asOneWarning(leftOut)
 	if err != nil {
 		return all, err
 	}

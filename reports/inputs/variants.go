@@ -50,10 +50,11 @@ func defaultLabel(path string) string {
 func readPath(path string) (results []record.Result, warnings []string, err error) {
 	if path != "-" && isDir(path) {
 		results, warnings, err = readResultsDir(path, nil)
-		if errors.Is(err, errNoResults) {
-			return readLogDir(path)
+		readsLogs := errors.Is(err, errNoResults)
+		if readsLogs {
+			results, warnings, err = readLogDir(path)
 		}
-		return results, warnings, err
+		return results, append(leftOutOf(path, readsLogs, nil), warnings...), err
 	}
 	file, n, err := cutRunNumber(path)
 	if err != nil {
@@ -114,17 +115,18 @@ func nthRun(all []record.Result, n int) (results []record.Result) {
 // ReadBaseline reads all results files of a directory, except those that the arguments of the comparison name.
 func ReadBaseline(dir string, args []string) (s compare.Side, warnings []string, err error) {
 	var skip []fs.FileInfo
+	var named []string
 	for _, arg := range args {
 		_, afterLabel, _ := strings.Cut(arg, "=")
 		for _, path := range []string{arg, afterLabel} {
 			if info, err := os.Stat(path); err == nil {
-				skip = append(skip, info)
+				skip, named = append(skip, info), append(named, path)
 			}
 		}
 	}
 	s.Label = "baseline"
 	s.Results, warnings, err = readResultsDir(dir, skip)
-	return s, warnings, err
+	return s, append(leftOutOf(dir, false, named), warnings...), err
 }
 
 // MakeLabelsUnique prefixes equal labels with as many directories as distinguish them, and numbers those that are

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
+	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
 )
 
@@ -32,7 +33,8 @@ const NetworkFile = "network.jsonl.zst"
 type Directory struct {
 	Results []string // results files
 	Report  string   // the report.json of an acceptance, or ""
-	Others  []string // the rest, such as logs; nil for an acceptance or a sweep, whose other files repeat its results
+	Others  []string // the rest, such as logs; nil for an acceptance or a sweep, whose own files repeat its results
+	Foreign []string // the rest of an acceptance or a sweep, without the files that busbw writes there
 }
 
 // ReadDirectory lists the files of dir. It leaves out hidden files, subdirectories, and links to files that it lists anyway.
@@ -58,10 +60,23 @@ func ReadDirectory(dir string) (d Directory, err error) {
 			}
 		case !isOutput:
 			d.Others = append(d.Others, path)
+		case !isOwnFile(name):
+			d.Foreign = append(d.Foreign, path)
 		}
 	}
 	return d, nil
 }
+
+// isOwnFile reports whether any release writes a file of this name beside the results and the report of an acceptance or a sweep.
+func isOwnFile(name string) bool {
+	return slices.Contains([]string{
+		"failing_nodes.txt", "passing_nodes.txt", "node_status.txt", "report.md", "report.html", "junit.xml", "auto-profile.yaml",
+		SweepManifest, "nccl_tuner.conf", "next.yaml", "skipped.txt",
+	}, name)
+}
+
+// inputName matches the usual names of logs and results, also if they are compressed or rotated. Schedulers write run.sh.o4711.
+var inputName = lazyregexp.New(`(?i)\.(log|out|err|txt|csv|jsonl?|[oe]\d+)(\.|$)|^std(out|err)$`)
 
 // isListed reports whether an entry of dir is a visible file, or a link to a file that dir does not show under its own name.
 func isListed(dir string, e os.DirEntry) bool {
@@ -71,9 +86,11 @@ func isListed(dir string, e os.DirEntry) bool {
 	if e.Type()&os.ModeSymlink == 0 {
 		return e.Type().IsRegular()
 	}
-	target, err := filepath.EvalSymlinks(filepath.Join(dir, e.Name()))
-	if err != nil {
-		return true // its reader names the cause
+	path := filepath.Join(dir, e.Name())
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil { // if an input is lost, its reader names the cause
+		lost, _ := os.Readlink(path)
+		return inputName.MatchString(e.Name()) || inputName.MatchString(filepath.Base(lost))
 	}
 	info, err := os.Stat(target)
 	if err != nil || !info.Mode().IsRegular() {

@@ -18,23 +18,40 @@ const maxListed = 20000
 
 // ListFiles replaces each directory among names by the regular files below it, leaving out hidden files and
 // directories, and recordings of nodes. Other names, such as "-", are kept. An error begins with the name that caused it.
-func ListFiles(names []string) (files []string, err error) {
+func ListFiles(names []string) ([]string, error) {
+	files, _, err := listTrees(names)
+	if err == nil && len(files) == 0 {
+		err = fmt.Errorf("%s: the directory is empty", names[0])
+	}
+	return files, err
+}
+
+// ListLinks returns the symbolic links below a directory, which [ListFiles] does not follow.
+func ListLinks(dir string) ([]string, error) {
+	_, links, err := listTrees([]string{dir})
+	return links, err
+}
+
+func listTrees(names []string) (files, links []string, err error) {
 	for _, name := range names {
 		if info, err := os.Stat(name); name == "-" || err != nil || !info.IsDir() {
 			files = append(files, name)
 			continue
 		}
-		err := filepath.WalkDir(name, func(p string, d fs.DirEntry, err error) error {
+		root := name + string(filepath.Separator) // it may be a link itself
+		err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil:
 				return err
-			case p != name && (strings.HasPrefix(d.Name(), ".") || isOfRecording(p, d)):
+			case p != root && (strings.HasPrefix(d.Name(), ".") || isOfRecording(p, d)):
 				if d.IsDir() {
 					return filepath.SkipDir
 				}
 				return nil
 			case d.Type().IsRegular():
 				files = append(files, p)
+			case d.Type() == fs.ModeSymlink:
+				links = append(links, p)
 			}
 			if len(files) > maxListed {
 				return fmt.Errorf("more than %d files", maxListed)
@@ -42,13 +59,10 @@ func ListFiles(names []string) (files []string, err error) {
 			return nil
 		})
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+			return nil, nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	if len(files) == 0 {
-		return nil, fmt.Errorf("%s: the directory is empty", names[0])
-	}
-	return files, nil
+	return files, links, nil
 }
 
 // isOfRecording reports whether an entry belongs to the recording of a node. The logs of a selftest lie beside those.
