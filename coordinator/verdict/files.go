@@ -28,7 +28,7 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	c := &v.Conclusion
 	var accepted conclusion.Conclusion // of the acceptances, whose step holds only if no later rule changes their outcome
 	if all := slices.Concat(v.Page.Accepted, acceptancesBeside(files, loaded.Records)); len(all) > 0 {
-		accepted = ofAcceptances(all, *loaded)
+		accepted = ofAcceptances(all, *loaded, v.Limits)
 		*c = accepted
 		c.DropStep()
 		v.Limits.conclude(c)

@@ -1,8 +1,11 @@
 package verdict
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +23,7 @@ type storedFile struct {
 	kind     string
 	records  []record.Result
 	attached conclusion.Attachments
+	ends     imports.Ends
 }
 
 // storedAcceptance returns an acceptance of one node, with a result and a step of its own.
@@ -28,7 +32,9 @@ func storedAcceptance(run string, v record.Verdict) storedFile {
 	a.Said = &conclusion.Conclusion{Verdict: v, Nodes: a.Summary(), Next: "the advice of " + run}
 	r := intraRun(run, 400, 0)
 	r.Verb = record.AcceptVerb
-	return storedFile{"acceptance: " + string(v), []record.Result{r}, conclusion.Attachments{Accepted: []conclusion.Acceptance{a}}}
+	return storedFile{
+		kind: "acceptance: " + string(v), records: []record.Result{r}, attached: conclusion.Attachments{Accepted: []conclusion.Acceptance{a}},
+	}
 }
 
 // randomFile returns a healthy or a faulty input. The limit of the profile is 345 GB/s.
@@ -65,6 +71,7 @@ func ofStoredFiles(p *profile.Profile, files ...storedFile) conclusion.Conclusio
 	for _, f := range files {
 		loaded.Records = slices.Concat(loaded.Records, f.records)
 		loaded.Attachments.Add(f.attached)
+		loaded.Ends.Join(f.ends)
 	}
 	return OfFiles([]string{"files"}, &loaded, p).Conclusion
 }
@@ -144,6 +151,83 @@ func TestOnlyAWholeSeriesOfLogsLeadsToAPlan(t *testing.T) {
 		logs[1].Stated.Cut = isCut
 		if c := ofStoredFiles(nil, storedFile{records: logs}); c.Step().Kind != want || !strings.Contains(c.Expected, "--network") {
 			t.Errorf("cut %t: %q and %q", isCut, c.Expected, c.Next)
+		}
+	}
+}
+
+func TestOnlyAHealthySeriesLeadsToAPlan(t *testing.T) {
+	type log struct {
+		nodes int
+		gbps  float64
+		bytes int64
+	}
+	const large = 8 << 30
+	for name, c := range map[string]struct {
+		logs      []log // beside 230 GB/s on one node
+		isHealthy bool
+	}{
+		"narrow ports":             {[]log{{2, 12, large}, {4, 12, large}, {8, 12, large}}, true},
+		"two nodes exceed the net": {[]log{{2, 190, large}, {4, 96, large}, {8, 94, large}}, true},
+		"a collapse on 4 nodes":    {[]log{{2, 190, large}, {4, 70, large}}, false},
+		"a loss on 16 nodes":       {[]log{{8, 160, large}, {16, 106, large}}, true},
+		"a collapse on 16 nodes":   {[]log{{8, 160, large}, {16, 104, large}}, false},
+		"a shallow dip":            {[]log{{2, 190, large}, {4, 121, large}, {8, 160, large}}, true},
+		"a dip":                    {[]log{{2, 190, large}, {4, 119, large}, {8, 160, large}}, false},
+		"noisy repeats":            {[]log{{8, 160, large}, {8, 121, large}}, true},
+		"repeats disagree":         {[]log{{8, 160, large}, {8, 119, large}}, false},
+		"the most nodes end early": {[]log{{2, 190, large}, {4, 180, 1 << 30}}, true},
+		"only small sizes":         {[]log{{2, 190, large}, {4, 20, 64 << 10}}, false},
+	} {
+		results := []record.Result{loggedOnA100(1, 8)}
+		for i, l := range c.logs {
+			r := loggedOnA100(l.nodes, 8*l.nodes)
+			r.Run, r.Bytes, r.Seconds[0] = fmt.Sprint(i), l.bytes, r.Seconds[0]*230/l.gbps*float64(l.bytes)/large
+			results = append(results, r)
+		}
+		want := conclusion.StepHardware
+		if c.isHealthy {
+			want = conclusion.StepPlan
+		}
+		end := ofStoredFiles(nil, storedFile{records: results})
+		if end.Step().Kind != want || !end.OK() || strings.Contains(end.Next, "# assumes") != c.isHealthy {
+			t.Errorf("%s: %q", name, end.Next)
+		}
+	}
+}
+
+func TestAWarningOfAnotherFileGoesBeforeAPassedAcceptance(t *testing.T) {
+	slowNode := loggedOnA100(1, 8)
+	slowNode.Seconds[0] *= 2
+	const log = "n0:1:1 [0] NCCL INFO NET/IB : No device found.\nn0:1:1 [0] NCCL INFO Using network Socket\n"
+	table, err := os.ReadFile("../../docs/examples/series/nodes-2.log")
+	name := filepath.Join(t.TempDir(), "sockets.log")
+	if err := errors.Join(err, os.WriteFile(name, append([]byte(log), table...), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	sockets, err := imports.Load(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, c := range map[string]struct {
+		file  storedFile
+		warns bool
+	}{
+		"slow node":     {storedFile{records: []record.Result{slowNode}}, true},
+		"sockets":       {storedFile{records: sockets.Records, ends: sockets.Ends}, true},
+		"healthy log":   {storedFile{records: []record.Result{loggedOnA100(2, 16)}}, false},
+		"healthy pairs": {storedFile{records: pairTest("p", func(*record.Result) {})}, false},
+	} {
+		for _, v := range []record.Verdict{record.Pass, record.Warn, record.Unknown, record.Fail} {
+			acceptance, other := storedAcceptance("a", v), c.file
+			accepted, alone, both := ofStoredFiles(nil, acceptance), ofStoredFiles(nil, other), ofStoredFiles(nil, acceptance, other)
+			want := accepted
+			if c.warns && accepted.OK() {
+				want = alone
+			}
+			hasLines := both.Next == want.Next && both.Behind == want.Behind && strings.HasPrefix(both.Expected, want.Expected)
+			if !hasLines || both.Verdict != v || both.OK() != accepted.OK() {
+				t.Errorf("%s beside %s: %+v, want the findings and the step of %+v", name, v, both, want)
+			}
 		}
 	}
 }

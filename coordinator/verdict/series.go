@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,7 +18,7 @@ import (
 // maxListed is the number of files or sizes that a suggested command lists.
 const maxListed = 12
 
-// advisePlan gives a series that needs no other step the command that extends its table to two and four times its nodes.
+// advisePlan gives a healthy series that needs no other step the command that extends its table to two and four times its nodes.
 func advisePlan(c *conclusion.Conclusion, results []record.Result, files []string) {
 	if !c.OK() || c.Step().Kind > conclusion.StepPlan || !conclusion.IsSeries(results) {
 		return
@@ -26,16 +27,30 @@ func advisePlan(c *conclusion.Conclusion, results []record.Result, files []strin
 		_, err := collectives.ParseOp(r.Op)
 		return err == nil && r.IsPlain() && r.Ranks > 1 && r.Bytes > 0 // what a plan can fit
 	})
-	if !slices.ContainsFunc(results, func(r record.Result) bool { return r.NodesPerGroup() > 1 }) {
+	usesNetwork := slices.ContainsFunc(results, func(r record.Result) bool { return r.NodesPerGroup() > 1 })
+	if !usesNetwork || endsEarlyOnMostNodes(results) || !conclusion.ScalesEvenly(results) {
 		return
 	}
 	ops := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) string { return r.Op }))
 	counts := sliceutil.Distinct(sliceutil.Map(results, func(r record.Result) int { return r.Nodes }))
 	slices.Sort(counts)
 	counts = append(counts, 2*slices.Max(counts), 4*slices.Max(counts))
-	c.Propose(conclusion.StepPlan, fmt.Sprintf("busbw plan --like %s --op %s --nodes %s%s", textfmt.ShellQuote(likeArgument(files)),
+	command := fmt.Sprintf("busbw plan --like %s --op %s --nodes %s%s", textfmt.ShellQuote(likeArgument(files)),
 		textfmt.ShellQuote(strings.Join(ops, ",")),
-		textfmt.ShellQuote(strings.Join(sliceutil.Map(counts, strconv.Itoa), ",")), sizeFlags(results)))
+		textfmt.ShellQuote(strings.Join(sliceutil.Map(counts, strconv.Itoa), ",")), sizeFlags(results))
+	if c.Step().Kind == conclusion.StepHardware { // a network that is slow throughout looks like one with fewer ports
+		command += "  # assumes that the measured rates are normal; nothing has judged them"
+	}
+	c.Propose(conclusion.StepPlan, command)
+}
+
+// endsEarlyOnMostNodes reports whether the largest node count lacks the large sizes that a plan would take from the others.
+func endsEarlyOnMostNodes(results []record.Result) bool {
+	largest := slices.MaxFunc(results, func(a, b record.Result) int { return cmp.Compare(a.NominalBytes(), b.NominalBytes()) })
+	last := slices.MaxFunc(results, func(a, b record.Result) int {
+		return cmp.Or(a.Nodes-b.Nodes, cmp.Compare(a.NominalBytes(), b.NominalBytes()))
+	})
+	return !isLarge(&last) && last.NominalBytes() < largest.NominalBytes()
 }
 
 // likeArgument returns the value of --like, or a placeholder.

@@ -95,6 +95,16 @@ func (c *Conclusion) AddNote(note string) {
 	c.notes, c.Note = joinParts(note, c.notes), joinParts(note, c.Note)
 }
 
+// AddWarningOf puts the findings of other files before those of c, and prefers their step. It leaves the verdict as it is.
+func (c *Conclusion) AddWarningOf(other *Conclusion) {
+	c.Behind, c.Expected = joinParts(other.Behind, c.Behind), joinParts(other.Expected, c.Expected)
+	c.Slow = c.Slow || other.Slow
+	if step := other.Step(); step.Kind != NoStep {
+		c.DropStep()
+		c.Propose(step.Kind, step.Text)
+	}
+}
+
 // joinParts joins the parts of a line, either of which may be empty.
 func joinParts(first, second string) string {
 	if first == "" || second == "" {

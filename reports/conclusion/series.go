@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"busbw/reports/curve"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -24,6 +25,36 @@ func IsSeries(results []record.Result) bool {
 		differ = differ || nodesOfOp[r.Op] != r.Nodes
 	}
 	return differ
+}
+
+// ScalesEvenly reports whether no grid of results has a dip, a collapse, or repeats that are far apart. It cannot tell whether a network
+// is slow on all node counts alike.
+func ScalesEvenly(results []record.Result) bool {
+	for _, t := range gridTests(sliceutil.Pointers(results)) {
+		for _, c := range t.compared {
+			slowest := c.BusbwAt(c.slowest.Stats.Median)
+			if slices.ContainsFunc(t.compared, func(other *gridCell) bool { return curve.IsLow(slowest, other.referenceFor(c)) }) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// referenceFor returns the GB/s that the runs of other should reach, going by c. It is 0 if c says nothing about them.
+func (c *gridCell) referenceFor(other *gridCell) float64 {
+	from, to := c.Column, other.Column
+	bothUseNetwork := c.NodesPerGroup() > 1 && other.NodesPerGroup() > 1
+	hasSameRanksPerNode := from.Ranks*from.Groups*to.Nodes == to.Ranks*to.Groups*from.Nodes
+	switch {
+	case c == other:
+		return c.BusbwAt(c.fastest.Stats.Median)
+	case c.Size != other.Size || !bothUseNetwork || !hasSameRanksPerNode:
+		return 0
+	case from.Nodes < to.Nodes: // on n nodes, 1/n of the data may stay off the network, so few nodes can exceed its rate
+		return c.busbw() * (1 - 1/float64(c.NodesPerGroup()))
+	}
+	return c.busbw()
 }
 
 func mayBeInSeries(r *record.Result) bool {

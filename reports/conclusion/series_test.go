@@ -68,7 +68,7 @@ func TestSpeedOfASeriesNamesItsCounts(t *testing.T) {
 	}
 	shorter := seriesAt(340, 400)
 	shorter[1].Bytes /= 2
-	if c := Summarize(shorter); numbersIn(c.Speed) != "512 200.0 2 340.0 1 1" {
+	if c := Summarize(shorter); numbersIn(c.Speed) != "1 340.0 1 200.0 512 2" {
 		t.Errorf("%s, want the size of each count", c.Speed)
 	}
 }

@@ -20,8 +20,9 @@ const dipShare = 0.9
 // A gridTest is what the speed line shows of a table.
 type gridTest struct {
 	*scaling.Table
-	widest *gridCell   // on the most ranks
-	cells  []*gridCell // the one whose runs disagree most, if any do; then by their ranks, the most first
+	widest   *gridCell   // on the most ranks that reach the common size
+	cells    []*gridCell // the one whose runs disagree most, if any do; then widest; then by their ranks, the most first
+	compared []*gridCell // of each column, the one at the common size, and those at which a run ends
 }
 
 // A gridCell is a valid cell, with what its median hides.
@@ -52,10 +53,23 @@ func gridTests(results []*record.Result) []*gridTest {
 	isOther := func(t *gridTest) int { return stats.Bit(t.Op != collectives.AllReduce.String()) }
 	slices.SortStableFunc(all, func(a, b *gridTest) int { return isOther(a) - isOther(b) })
 	for _, ofOp := range sliceutil.GroupBy(all, func(t *gridTest) string { return t.Op }) {
-		slices.SortStableFunc(ofOp, byLead)
+		common := commonSize(slices.Concat(sliceutil.Map(ofOp, func(t *gridTest) []*scaling.Cell { return t.Cells })...))
+		isShort := func(t *gridTest) int { return stats.Bit(!t.reaches(common)) }
+		slices.SortStableFunc(ofOp, func(a, b *gridTest) int { return cmp.Or(isShort(a)-isShort(b), byLead(a, b)) })
 		leading, others = append(leading, ofOp[0]), append(others, ofOp[1:]...)
 	}
 	return append(leading, others...)
+}
+
+// commonSize returns the size at which to compare the valid ones of cells.
+func commonSize(cells []*scaling.Cell) int64 {
+	valid := sliceutil.Filter(cells, (*scaling.Cell).Valid)
+	return scaling.CommonSize(sliceutil.Map(valid, func(c *scaling.Cell) scaling.Place { return c.Place }))
+}
+
+// reaches reports whether the leading column has a result of at least so many bytes.
+func (t *gridTest) reaches(size int64) bool {
+	return slices.ContainsFunc(t.compared, func(c *gridCell) bool { return c.Column == t.widest.Column && c.Size >= size })
 }
 
 // byLead orders the tables of an operation: by the ranks, then the longer series, the larger size and the faster.
@@ -72,14 +86,14 @@ func byRanks(a, b *gridCell) int {
 	return cmp.Or(a.Column.Ranks-b.Column.Ranks, a.Column.Nodes-b.Column.Nodes)
 }
 
-// newGridTest selects the most ranks, both ends of the table, a dip between them, and the cell whose runs disagree most. It returns nil
-// if no cell is valid.
+// newGridTest selects the most ranks at the common size, both ends of the table, a dip between them, and the cell whose runs disagree
+// most. It returns nil if no cell is valid.
 func newGridTest(t *scaling.Table) *gridTest {
 	valid := sliceutil.Filter(t.Cells, (*scaling.Cell).Valid)
 	if len(valid) == 0 {
 		return nil
 	}
-	common := scaling.CommonSize(sliceutil.Map(valid, func(c *scaling.Cell) scaling.Place { return c.Place }))
+	common := commonSize(valid)
 	var counts, compared []*gridCell
 	for _, column := range sliceutil.GroupBy(valid, func(c *scaling.Cell) scaling.Column { return c.Column }) {
 		shown := column[len(column)-1]
@@ -90,12 +104,15 @@ func newGridTest(t *scaling.Table) *gridTest {
 		ends := sliceutil.Filter(lastCellsOfRuns(column), func(c *scaling.Cell) bool { return c != shown })
 		compared = slices.Concat(compared, counts[len(counts)-1:], sliceutil.Map(ends, newGridCell))
 	}
-	test := &gridTest{Table: t, widest: slices.MaxFunc(counts, byRanks)}
-	cells := []*gridCell{test.widest, counts[0], counts[len(counts)-1]}
-	if slowest := slices.MinFunc(counts, byBusbw); slowest.busbw() < dipShare*slices.MinFunc(cells, byBusbw).busbw() {
+	full := sliceutil.Filter(counts, func(c *gridCell) bool { return c.Size >= common }) // a shorter test is slow for its size alone
+	test := &gridTest{Table: t, widest: slices.MaxFunc(full, byRanks), compared: compared}
+	cells := []*gridCell{slices.MaxFunc(counts, byRanks), counts[0], counts[len(counts)-1]}
+	slowerEnd := min(test.widest.busbw(), full[0].busbw(), full[len(full)-1].busbw())
+	if slowest := slices.MinFunc(full, byBusbw); slowest.busbw() < dipShare*slowerEnd {
 		cells = append(cells, slowest)
 	}
 	slices.SortStableFunc(cells, func(a, b *gridCell) int { return byRanks(b, a) })
+	cells = slices.Insert(cells, 0, test.widest)
 	if uneven := slices.MaxFunc(compared, func(a, b *gridCell) int { return cmp.Compare(a.spread, b.spread) }); uneven.spread > 0 {
 		cells = slices.Insert(cells, 0, uneven)
 	}

@@ -118,3 +118,42 @@ func TestRunsThatKeepTheirTablesHaveTheSpeedOfTheLast(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// The short test may share a small size with the others, and may have a grid of its own.
+func TestAShortTestOnTheMostRanksDoesNotLead(t *testing.T) {
+	for _, bytes := range []int64{64 << 10, 256 << 20} {
+		for _, config := range []map[string]string{nil, {"NCCL_ALGO": "Tree"}} {
+			results := recordtest.Modify(loggedTest("short", collectives.AllReduce, 16, 8, 256<<20, 20), func(r *record.Result) {
+				r.Bytes, r.Config = bytes, config
+			})
+			for nodes, gbps := range map[int]float64{1: 480, 4: 60, 8: 350} {
+				results = append(results, loggedTest(fmt.Sprint("log", nodes), collectives.AllReduce, nodes, 8, 1<<30, gbps)...)
+			}
+			const want = "all_reduce 1 GiB: 350.0 GB/s on 8 nodes"
+			c := Summarize(results)
+			hasTheRest := strings.Contains(c.Speed, "60.00 GB/s on 4 nodes") && strings.Contains(c.Speed, "on 16 nodes")
+			if !strings.HasPrefix(c.Title, want) || !hasTheRest {
+				t.Errorf("%d bytes with %v:\n%s\n%s", bytes, config, c.Title, c.Speed)
+			}
+		}
+	}
+}
+
+func TestAFewFastRepeatsDoNotMakeTheOthersSlow(t *testing.T) {
+	for _, c := range []struct {
+		slow, fast int // runs
+		gbps       float64
+		isNamed    bool
+	}{
+		{1, 1, 89, true}, {2, 1, 89, true}, {7, 3, 89, true}, {1, 20, 89, true},
+		{20, 2, 89, false}, {20, 1, 76, false}, {20, 1, 74, true},
+	} {
+		var results []record.Result
+		for i, gbps := range append(slices.Repeat([]float64{c.gbps}, c.slow), slices.Repeat([]float64{100}, c.fast)...) {
+			results = append(results, loggedTest(fmt.Sprint("log-", i), collectives.SendRecv, 2, 1, 1<<30, gbps)...)
+		}
+		if title := Summarize(results).Title; strings.Contains(title, "log-") != c.isNamed {
+			t.Errorf("%+v: %s", c, title)
+		}
+	}
+}

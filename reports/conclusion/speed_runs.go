@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/collectives"
+	"busbw/reports/curve"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
@@ -106,13 +107,17 @@ func onlyNodeOf(m *record.Measurement) string {
 
 func byMedianTime(a, b *record.Measurement) int { return cmp.Compare(a.Stats.Median, b.Stats.Median) }
 
-// spreadOf returns the time of the slowest run over that of the fastest, or 0 if they agree.
+// spreadOf returns the time of the slowest run over that of the fastest, or 0 if none is slow. The reference is the upper quartile of
+// the speeds, so that a few fast runs do not make the others slow, unless they are far ahead.
 func spreadOf(runs []*record.Measurement) float64 {
-	slowest, fastest := slices.MaxFunc(runs, byMedianTime).Stats.Median, slices.MinFunc(runs, byMedianTime).Stats.Median
-	if slowest <= (1+scaling.MaxSpread)*fastest {
+	sorted := slices.SortedFunc(slices.Values(runs), byMedianTime)
+	fastest, quartile, slowest := sorted[0], sorted[(len(sorted)-1)/4], sorted[len(sorted)-1]
+	low, _ := slowest.Busbw()
+	high, _ := fastest.Busbw()
+	if slowest.Stats.Median <= (1+scaling.MaxSpread)*quartile.Stats.Median && !curve.IsLow(low, high) {
 		return 0
 	}
-	return slowest / fastest
+	return slowest.Stats.Median / fastest.Stats.Median
 }
 
 // firstTests shortens a speed line to n tests.

@@ -24,19 +24,22 @@ const (
 
 // A precaution is a setting that keeps NCCL from a suspect way of moving data.
 type precaution struct {
-	setting string
-	isTaken func(*record.Result) bool
-	step    Step
+	setting   string
+	isSet     func(*record.Result) bool
+	isChosen  func(*record.Result) bool // by NCCL, with or without the setting
+	kind      StepKind
+	how, tell string
 }
 
 // precautions returns them in the order in which to try them.
 func precautions() []precaution {
-	const repeat = "repeat the test on the same nodes with "
 	return []precaution{
-		{WithoutLL128, avoidsLL128, Step{Kind: StepWithoutLL128, Text: repeat + WithoutLL128 + ": " + WithoutLL128Tell}},
-		{WithRings, usesOnlyRings, Step{Kind: StepWithRings, Text: repeat + WithRings + " added to its settings: " + WithRingsTell}},
+		{WithoutLL128, excludesLL128, choseNoLL128, StepWithoutLL128, WithoutLL128, WithoutLL128Tell},
+		{WithRings, asksForRings, choseRings, StepWithRings, WithRings + " added to its settings", WithRingsTell},
 	}
 }
+
+func (p precaution) isTaken(r *record.Result) bool { return p.isSet(r) || p.isChosen(r) }
 
 // StepAfterWrongData returns the step that finds where data goes wrong, and skips those that results show as taken. wrongRuns are
 // the runs that report wrong data in a summary, and perhaps in no row.
@@ -73,28 +76,50 @@ func stepOnNCCL(wrong, right [][]*record.Result) Step {
 	untried := sliceutil.Filter(precautions(), func(p precaution) bool { return !slices.ContainsFunc(all, p.isTaken) })
 	// An unknown version differs from a known one only after the last precaution, when the step has asked for another.
 	versioned := sliceutil.Filter(all, func(r *record.Result) bool {
-		return ncclVersionOf(r) != "" || len(untried) == 0 && usesOnlyRings(r)
+		return ncclVersionOf(r) != "" || len(untried) == 0 && (asksForRings(r) || choseRings(r))
 	})
 	versions := sliceutil.Distinct(sliceutil.Map(versioned, ncclVersionOf))
+	var cure string
+	isIntermittent := false
 	for _, run := range right {
 		for _, failed := range wrong {
-			if changes := changesIn(repeatsIn(run, failed), untried, versions); changes != nil {
-				return Step{Kind: StepWrongData, Text: "the data was right with " + strings.Join(changes, " and ") +
-					": use that in your jobs, and send both results to your vendor"}
+			if repeats := repeatsIn(run, failed); repeats != nil {
+				remedy := cureIn(repeats, untried, versions)
+				cure, isIntermittent = cmp.Or(cure, remedy), isIntermittent || remedy == ""
 			}
 		}
 	}
 	switch {
-	case len(untried) > 0:
-		return untried[0].step
-	case len(versions) < 2:
-		text := "repeat the test on the same nodes with another version of NCCL"
-		if all[0].IsImported() {
-			text += ", and with NCCL_DEBUG=VERSION"
-		}
-		return Step{Kind: StepWrongData, Text: text + "; then give the results of all these tests to one busbw report"}
+	case cure != "" && isIntermittent:
+		return Step{Kind: StepWrongData, Text: "the data was right with " + cure + ", but also in a test that shows no such change, " +
+			"so one pass proves nothing: repeat both many times, and keep the change only if the data is never wrong with it"}
+	case cure != "":
+		return Step{Kind: StepWrongData, Text: "the data was right with " + cure +
+			": use that in your jobs, and send both results to your vendor"}
+	case len(untried) == 0 && len(versions) >= 2:
+		return Step{}
 	}
-	return Step{}
+	return nextTrial(untried, len(versions) < 2, slices.ContainsFunc(all, (*record.Result).IsImported))
+}
+
+// nextTrial returns the first of the untried precautions, or else another version of NCCL. An ordinary log does not show its settings,
+// so the same step may come again; it therefore names those that follow.
+func nextTrial(untried []precaution, needsVersion, isLogged bool) Step {
+	const otherVersion = "another version of NCCL"
+	kind, how, tell := StepWrongData, otherVersion, "give the results of all these tests to one busbw report"
+	var later []string
+	if len(untried) > 0 {
+		kind, how, tell = untried[0].kind, untried[0].how, untried[0].tell
+		later = sliceutil.Map(untried[1:], func(p precaution) string { return "add " + p.setting })
+		if needsVersion {
+			later = append(later, "try "+otherVersion)
+		}
+	}
+	if isLogged {
+		how += ", and with NCCL_DEBUG=INFO so that the log shows it"
+		tell += "; if the data is still wrong, " + strings.Join(append(later, "run "+NextSelftest), ", then ")
+	}
+	return Step{Kind: kind, Text: "repeat the test on the same nodes with " + how + ": " + tell}
 }
 
 // repeatsIn returns the results with which a run has validated the failed cases on their nodes, or nil if it lacks any.
@@ -122,20 +147,23 @@ func repeatsIn(run, failed []*record.Result) (repeats []*record.Result) {
 	return repeats
 }
 
-// changesIn names the precautions of repeats, and their version of NCCL if it is not among versions.
-func changesIn(repeats []*record.Result, precautions []precaution, versions []string) (changes []string) {
-	if len(repeats) == 0 {
-		return nil
-	}
-	for _, p := range precautions {
-		if sliceutil.All(repeats, p.isTaken) {
-			changes = append(changes, p.setting)
+// cureIn names all precautions of repeats, and their version of NCCL if it is not among versions. It returns "" unless one of these is new.
+func cureIn(repeats []*record.Result, untried []precaution, versions []string) string {
+	var parts []string
+	isNew := false
+	for _, p := range precautions() {
+		isFirstTry := sliceutil.All(repeats, p.isTaken) && slices.ContainsFunc(untried, func(u precaution) bool { return u.kind == p.kind })
+		if isFirstTry || sliceutil.All(repeats, p.isSet) {
+			parts, isNew = append(parts, p.setting), isNew || isFirstTry
 		}
 	}
 	if version := ncclVersionOf(repeats[0]); version != "" && len(versions) > 0 && !slices.Contains(versions, version) {
-		changes = append(changes, "NCCL "+textfmt.SanitizeCell(version))
+		parts, isNew = append(parts, "NCCL "+textfmt.SanitizeCell(version)), true
 	}
-	return changes
+	if !isNew {
+		return ""
+	}
+	return strings.Join(parts, " and ")
 }
 
 func ncclVersionOf(r *record.Result) string {
@@ -151,15 +179,20 @@ func listOf(r *record.Result, variable string) string {
 	return ncclenv.ListFor(setting, strings.ReplaceAll(r.Op, "_", ""))
 }
 
-func avoidsLL128(r *record.Result) bool {
-	const protocol = "LL128"
+const ll128 = "LL128"
+
+func excludesLL128(r *record.Result) bool { return ncclenv.Excludes(listOf(r, "NCCL_PROTO"), ll128) }
+
+func choseNoLL128(r *record.Result) bool {
 	chosen := strings.ToUpper(r.Effective[record.NCCLProtocol])
-	return chosen != "" && !strings.Contains(chosen, protocol) || ncclenv.Excludes(listOf(r, "NCCL_PROTO"), protocol)
+	return chosen != "" && !strings.Contains(chosen, ll128)
 }
 
-// usesOnlyRings also holds for an operation for which NCCL has no choice of algorithms (src/graph/tuning.cc).
-func usesOnlyRings(r *record.Result) bool {
+func asksForRings(r *record.Result) bool { return strings.EqualFold(listOf(r, "NCCL_ALGO"), "Ring") }
+
+// choseRings also holds for an operation for which NCCL has no choice of algorithms (src/graph/tuning.cc).
+func choseRings(r *record.Result) bool {
 	op, err := collectives.ParseOp(r.Op)
 	hasChoice := err != nil || op == collectives.AllReduce || op == collectives.AllGather || op == collectives.ReduceScatter
-	return !hasChoice || strings.EqualFold(r.Effective[record.NCCLAlgorithm], "Ring") || strings.EqualFold(listOf(r, "NCCL_ALGO"), "Ring")
+	return !hasChoice || strings.EqualFold(r.Effective[record.NCCLAlgorithm], "Ring")
 }

@@ -73,7 +73,7 @@ func TestStepsAfterWrongDataReachTheCauseOnce(t *testing.T) {
 		for isWrong := true; ; {
 			tests = append(tests, ncclTest(fmt.Sprint("log", len(tests)), op, config, isWrong))
 			random.Shuffle(len(tests), reflect.Swapper(tests))
-			step := Summarize(slices.Concat(tests...)).Next
+			step, _, _ := strings.Cut(Summarize(slices.Concat(tests...)).Next, "; if the data is still wrong") // without the later steps
 			if slices.Contains(steps, step) {
 				t.Fatalf("seed %d: %q comes again after %q", seed, step, steps)
 			}
@@ -124,5 +124,58 @@ func TestASummaryCountsAsWrongData(t *testing.T) {
 	}
 	if kind, text := StepAfterWrongData(tests, "first"); kind != StepWrongData || !strings.Contains(text, WithoutLL128) {
 		t.Errorf("only the first fails: %s", text)
+	}
+}
+
+func TestAStepForLogsShowsItsSettingAndWhatFollows(t *testing.T) {
+	const version, selftest = "another version", "busbw selftest"
+	for _, c := range []struct {
+		op     string
+		config map[string]string
+		want   []string
+	}{
+		{"all_reduce", nil, []string{WithoutLL128, WithRings, version, selftest}},
+		{"alltoall", nil, []string{WithoutLL128, version, selftest}},
+		{"all_reduce", map[string]string{"NCCL_PROTO": "^LL128"}, []string{WithRings, version, selftest}},
+		{"all_reduce", map[string]string{"NCCL_PROTO": "^LL128", "NCCL_ALGO": "Ring"}, []string{version, selftest}},
+	} {
+		_, text := StepAfterWrongData(ncclTest("log", c.op, c.config, true))
+		all := []string{WithoutLL128, WithRings, version, selftest}
+		named := slices.DeleteFunc(all, func(s string) bool { return !strings.Contains(text, s) })
+		if !slices.Equal(named, c.want) || !strings.Contains(text, "NCCL_DEBUG=INFO") {
+			t.Errorf("%s with %v: %s", c.op, c.config, text)
+		}
+	}
+}
+
+func TestACureHasAllItsSettingsAndNoPassWithoutThem(t *testing.T) {
+	test := func(run string, isWrong bool, settings ...string) []record.Result {
+		config := map[string]string{}
+		for _, setting := range settings {
+			name, value, _ := strings.Cut(setting, "=")
+			config[name] = value
+		}
+		return ncclTest(run, "all_reduce", config, isWrong)
+	}
+	type tests = [][]record.Result
+	first, second, both := test("1", true), test("2", true, WithoutLL128), test("3", false, WithoutLL128, WithRings)
+	for name, c := range map[string]struct {
+		tests tests
+		cure  string
+	}{
+		"one setting":           {tests{first, test("2", false, WithoutLL128)}, WithoutLL128},
+		"two settings":          {tests{first, second, both}, WithoutLL128 + " and " + WithRings},
+		"without the first log": {tests{second, both}, WithoutLL128 + " and " + WithRings},
+		"intermittent":          {tests{first, test("1ok", false), test("2", false, WithoutLL128)}, ""},
+		"intermittent later":    {tests{first, second, test("2ok", false, WithoutLL128), both}, ""},
+	} {
+		for range 2 {
+			_, text := StepAfterWrongData(slices.Concat(c.tests...))
+			cure, _, isCured := strings.Cut(strings.TrimPrefix(text, "the data was right with "), ": use that")
+			if isCured != (c.cure != "") || isCured && cure != c.cure {
+				t.Errorf("%s: %s", name, text)
+			}
+			slices.Reverse(c.tests)
+		}
 	}
 }

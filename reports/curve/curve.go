@@ -119,7 +119,7 @@ func (s Sweep) Drop() (d Drop, ok bool) {
 	before := 0.0
 	for i := 1; i+1 < len(s); i++ {
 		before = max(before, s[i-1].GBps())
-		if after := best[i]; before >= minGBps && after > 0 && after < lowShare*before {
+		if after := best[i]; after > 0 && IsLow(after, before) {
 			return Drop{s[i].Bytes, before, after}, true
 		}
 	}
@@ -140,6 +140,9 @@ func (s Sweep) MuchSlower(place, than int) bool {
 	}
 	return true
 }
+
+// IsLow reports whether a busbw is so far below another that noise does not explain it. Both are in GB/s.
+func IsLow(gbps, reference float64) bool { return reference >= minGBps && gbps < lowShare*reference }
 
 // IsInversion reports whether it is remarkable that a size takes factor times as long as the next larger one.
 func IsInversion(bytes int64, factor float64) bool {

@@ -119,6 +119,9 @@ func (e *Ends) Paths() []ncclpath.Path { return e.paths }
 // HasLogs reports whether any text is another benchmark's.
 func (e *Ends) HasLogs() bool { return e.paths != nil }
 
+// HasCause reports whether any text shows why a test failed, or may be slow.
+func (e *Ends) HasCause() bool { return e.cause != "" }
+
 // HasContent reports whether any text has a record, a run or a finding.
 func (e *Ends) HasContent() bool { return e.hasContent }
 
