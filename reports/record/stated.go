@@ -20,6 +20,8 @@ type Stated struct {
 	// Threads and GPUsPerThread are -t and -g of nccl-tests, for each of its processes.
 	Threads       int64 `json:"threads,omitempty"`
 	GPUsPerThread int64 `json:"gpus_per_thread,omitempty"`
+	// TimedEach is true if nccl-tests had a timed event after each iteration (-I 1).
+	TimedEach bool `json:"timed_each,omitempty"`
 	// UnequalGroups is true if the groups differ in size. The numbers and Result.Ranks are then those of the first.
 	UnequalGroups bool `json:"unequal_groups,omitempty"`
 	// Failure is why the log failed as a whole, although this size has a result.

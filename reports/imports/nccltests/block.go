@@ -21,6 +21,7 @@ type block struct {
 	layout        layout
 	op            string // named in the output, not on a command line
 	mode          string
+	timedEach     bool     // -I 1
 	busbwHeader   []string // engine, algorithm, scope, link and mode, if busbw wrote the text
 	validations   []validation
 	averages      []average

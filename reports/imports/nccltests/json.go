@@ -165,6 +165,7 @@ type reportConfig struct {
 	Threads    int64  `json:"nthreads"`
 	GPUs       int64  `json:"ngpus"`                // per thread
 	Blocking   any    `json:"blocking_collectives"` // "true" or "false"
+	PerIter    any    `json:"per_iter_timing"`      // likewise
 	Busbw      string `json:"busbw"`                // the header line, if busbw wrote the report
 	Min        int64  `json:"minimum_bytes"`
 	Max        int64  `json:"maximum_bytes"`
@@ -300,6 +301,14 @@ func (j *report) blockingMode() string {
 	return map[string]string{"1": record.BarrierTimed, "2": record.Blocking, "true": record.Blocking, "3": record.Barrier}[z]
 }
 
+// reportArgument matches -J in a command line.
+var reportArgument = lazyregexp.New(`\s(?:-J|--output_file)`)
+
+// timedEach reports whether each iteration was timed. busbw's -J implies that, and that of nccl-tests does not.
+func (j *report) timedEach() bool {
+	return fmt.Sprint(j.config.PerIter) == "true" || j.config.Busbw != "" && reportArgument.MatchString(strings.Join(j.args, " "))
+}
+
 // maxProcessRanks bounds the ranks for which one listed device stands.
 const maxProcessRanks = 64
 
@@ -348,7 +357,7 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 		blk.banners = append(blk.banners, banner{
 			threads: c.Threads, gpus: c.GPUs, min: c.Min, max: c.Max, warmup: c.Warmup, iters: c.Iterations, agg: c.Aggregated, graph: c.Graph,
 		})
-		blk.mode = j.blockingMode()
+		blk.mode, blk.timedEach = j.blockingMode(), j.timedEach()
 		if m := busbwHeader.FindStringSubmatch(c.Busbw); m != nil {
 			blk.busbwHeader = m[1:]
 		}

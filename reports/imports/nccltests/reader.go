@@ -308,6 +308,10 @@ func (s *Reader) parseNotice(t []byte) bool {
 			return true
 		}
 	}
+	if s.block != nil && contains(t, "Per-Iteration Report") {
+		s.block.timedEach = true
+		return true
+	}
 	if m := blockingMode(t); m != "" && s.block != nil {
 		s.block.mode = m
 		return true

@@ -342,6 +342,7 @@ func (s *Reader) emitRows(base record.Result, blk *block, run *runRows, c *infer
 	base.Notes = recordNotes(w)
 	stated := w.shortfall(blk, run)
 	stated.UnequalGroups = w.unequalRanks > 0
+	stated.TimedEach = blk.timedEach
 	blk.applyLayout(&base, &stated)
 	if w.Rows == 0 {
 		s.emitEmpty(base, stated, blk, w)
@@ -513,6 +514,7 @@ func (x *half) fillRecord(r *record.Result, stated *record.Stated, unit float64,
 		m.stated.Busbw = &m.bus
 	}
 	if e := x.iterations; e != nil {
+		m.stated.TimedEach = true
 		m.stated.Min, m.stated.Max, m.stated.P99 = token.Micros(e.min), token.Micros(e.max), token.Micros(e.p99)
 		if len(e.samples) > 0 {
 			r.Seconds = e.samples
