@@ -144,7 +144,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 		if end := c.gap(0).end; end != "" && len(measured[0]) == 0 {
 			return nil, fmt.Errorf("%w: %s %s", ErrNothingInCommon, sides[0].Label, end)
 		}
-		return nil, fmt.Errorf("%w: %s", ErrNothingInCommon, explainNoOverlap(sides, cases, order, apart))
+		return nil, fmt.Errorf("%w: %s", ErrNothingInCommon, explainNoOverlap(sides, apart))
 	}
 	slices.SortStableFunc(c.Rows, compareRows)
 	for i := range sides {

@@ -40,11 +40,11 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 			notes = append(notes, fmt.Sprintf("%s is %s", c.label(o.side), o.hidden))
 		}
 	}
-	switch cause := c.causeAdvice(all); {
+	switch step := cmp.Or(c.causeAdvice(all), c.methodAdvice(all)); {
 	case slices.ContainsFunc(c.Rows, hasWrongData):
 		out.Propose(conclusion.StepWrongData, "find the cause of the wrong data before you compare speeds: busbw selftest validates each layer")
-	case cause != "":
-		out.Propose(conclusion.StepAdvice, cause)
+	case step != "":
+		out.Propose(conclusion.StepAdvice, step)
 	case few:
 		out.Propose(conclusion.StepAdvice, c.repeatAdvice())
 	case noisy || notes != nil:
@@ -67,8 +67,21 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	if c.sequential {
 		notes = append(notes, "measured at different times: a change in the machine would look the same")
 	}
-	out.Note = strings.Join(slices.Concat(c.methodTexts(), notes), "; ")
+	out.Note = strings.Join(slices.Concat(c.spanTexts(), c.methodTexts(), notes), "; ")
 	return out
+}
+
+// spanTexts returns a note for each variant whose split has other groups than the baseline's.
+func (c *Comparison) spanTexts() (notes []string) {
+	for _, d := range sliceutil.Filter(c.Differ, func(d Differ) bool { return d.What == spanDimension }) {
+		for side, span := range d.Values {
+			if span != d.Values[0] && span != "" && d.Values[0] != "" {
+				notes = append(notes, fmt.Sprintf("%s and %s split the ranks into different groups, so they are different tests (%s: %s against %s)",
+					c.label(side), c.label(0), spanDimension, span, d.Values[0]))
+			}
+		}
+	}
+	return notes
 }
 
 func hasWrongData(r Row) bool {

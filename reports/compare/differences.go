@@ -28,7 +28,7 @@ var chosenDimensions = []string{"algorithm", "engine", layoutDimension, "memory"
 	"ranks", "nodes", "groups", hostsDimension}
 
 // nodeDimensions describe which nodes took part. Together they count as one difference.
-var nodeDimensions = []string{"ranks", "nodes", "groups", hostsDimension}
+var nodeDimensions = []string{"ranks", "nodes", "groups", spanDimension, hostsDimension}
 
 // derivedDimensions are the version, and the dimensions that follow from others.
 var derivedDimensions = []string{"version", "link", "chosen algorithm", scheduleDimension}
@@ -37,7 +37,8 @@ const (
 	scheduleDimension = "schedule"
 	layoutDimension   = "layout"
 	timingDimension   = "timing"
-	libraryDimension  = "library" // the setting that names NCCL's file
+	spanDimension     = "nodes per group" // of a split; it stands for the rule, which a log does not show
+	libraryDimension  = "library"         // the setting that names NCCL's file
 )
 
 // lacks reports whether a dimension does not apply to r, was not stored, or r failed before it was known.
@@ -46,7 +47,7 @@ func lacks(r *record.Result, d string) bool {
 		return record.IsUnnamed(r.Hosts)
 	}
 	neverRan := r.Error != "" && slices.Contains(derivedDimensions, d)
-	isOptional := d == scheduleDimension || d == layoutDimension || d == timingDimension
+	isOptional := d == scheduleDimension || d == layoutDimension || d == timingDimension || d == spanDimension
 	return (isOptional || neverRan) && dimension(r, d) == ""
 }
 
@@ -84,6 +85,11 @@ func dimension(r *record.Result, what string) string {
 		return strconv.Itoa(r.Nodes)
 	case "groups":
 		return strconv.Itoa(r.Groups)
+	case spanDimension:
+		if r.Scope != record.GlobalScope || r.Groups <= 1 || spanOf(r) <= 0 {
+			return ""
+		}
+		return strconv.Itoa(spanOf(r))
 	case hostsDimension:
 		return strings.Join(r.Hosts, " ")
 	case "version":
@@ -176,7 +182,7 @@ func varies(results []record.Result, first []int, d string) bool {
 // findDifferences lists the dimensions in which the sides differ, and warns if a change cannot be attributed to one
 // of them.
 func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.Result, order, apart []string) {
-	for _, d := range slices.Concat(chosenDimensions, settingNames(sides), derivedDimensions) {
+	for _, d := range slices.Concat(chosenDimensions, []string{spanDimension}, settingNames(sides), derivedDimensions) {
 		if slices.Contains(apart, d) {
 			continue
 		}
@@ -202,6 +208,7 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 		}
 		c.Differ = append(c.Differ, one)
 	}
+	c.addIterationsDifference(sides, cases, order)
 	c.addInventoryDifferences(sliceutil.Map(sides, func(s Side) record.Inventory { return inventoryOf(s.Results) }))
 	c.findLoggedDifferences(sides)
 	c.warnOfConfounders(sides)
@@ -212,6 +219,9 @@ func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]strin
 	values := make([][]string, len(results))
 	log := firstOf(results, isOfNCCLTests)
 	if log != nil && firstOf(results, isOwnOnNCCL) != nil && isOnlyNaming(log, d) {
+		return values
+	}
+	if log == nil && d == spanDimension { // the options have the rule
 		return values
 	}
 	for i, rs := range results {
@@ -239,13 +249,14 @@ func isOnlyNaming(log *record.Result, d string) bool {
 	return d == loggedTestsVersion || (d == "algorithm" || d == "link") && dimension(log, d) == ""
 }
 
-// withoutUnloggedOptions returns r without what a log does not show: nccl-tests' default -a 1, and the rule of a split. log may be nil.
+// withoutUnloggedOptions returns r without what a log does not show: its -a, and the rule of a split if spanDimension stands for it.
+// log is nil for an import of another tool.
 func withoutUnloggedOptions(r, log *record.Result) *record.Result {
 	r = new(*r)
-	if r.Average == record.AverageMean {
+	if log != nil || r.Average == record.AverageMean {
 		r.Average = ""
 	}
-	if log != nil && log.Groups > 1 {
+	if log != nil && log.Groups > 1 && spanOf(log) > 0 && spanOf(r) > 0 {
 		r.Split = nil
 	}
 	return r
@@ -263,58 +274,6 @@ func sameSets(lists [][]string) bool {
 		}
 	}
 	return true
-}
-
-// explainNoOverlap returns why the sides have no case in common.
-func explainNoOverlap(sides []Side, cases map[string][][]record.Result, order, apart []string) string {
-	var why []string
-	for _, d := range slices.Concat([]string{"op", "scope", "dtype", "size"}, apart) {
-		values := make([][]string, len(sides))
-		for _, k := range order {
-			for i, rs := range cases[k] {
-				for j := range rs {
-					values[i] = textfmt.AppendUnique(values[i], cmp.Or(textfmt.SanitizeCell(caseField(&rs[j], d)), "unknown"))
-				}
-			}
-		}
-		if slices.ContainsFunc(values[0], func(v string) bool {
-			return slices.ContainsFunc(values[1:], func(w []string) bool { return slices.Contains(w, v) })
-		}) {
-			continue
-		}
-		text := d + " is "
-		for i, v := range values {
-			if i > 0 {
-				text += " and "
-			}
-			if len(v) > 5 {
-				v = append(v[:5:5], "…")
-			}
-			text += strings.Join(v, ", ") + " in " + sides[i].Label
-		}
-		why = append(why, text)
-	}
-	if why == nil {
-		return "the inputs share no combination of operation, scope and size"
-	}
-	return strings.Join(why, "; ")
-}
-
-func caseField(r *record.Result, d string) string {
-	switch d {
-	case "op":
-		return r.Op
-	case "scope":
-		return r.Scope
-	case "dtype":
-		return r.Dtype
-	case "size":
-		if !r.HasSize() {
-			return ""
-		}
-		return textfmt.Size(r.RequestedBytes())
-	}
-	return dimension(r, d)
 }
 
 // respects names the independent differences between a variant and the baseline.

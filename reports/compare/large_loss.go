@@ -13,19 +13,16 @@ import (
 // largeLoss is the change of speed at which more launches would only show the same again.
 const largeLoss = -0.5
 
-// maxMethodCost is the most time in seconds that timing or layout adds to a collective. Public logs of H100 nodes show about
-// 30 µs for -g 8, and a wait after each collective costs less.
-const maxMethodCost = 100e-6
-
 // largeLosses returns the rows in which a variant lost half of its speed or more, unless a test took that for noise.
-// More ranks may lower the speed for good reason.
+// More ranks, or groups that span more nodes, may lower the speed for good reason.
 func (c *Comparison) largeLosses(side int) []*Row {
 	rows := c.commonRows(side)
 	lost := sliceutil.Filter(rows, func(r *Row) bool {
 		x := &r.Cells[side]
 		return *x.Change <= largeLoss && x.Verdict != Guessed && !x.isInsignificant()
 	})
-	if c.hasJob || c.differsFromBaseline(side, "ranks") || len(lost) == 1 && isOutlier(lost[0], rows, side) {
+	hasOtherGroups := c.differsFromBaseline(side, "ranks") || c.differsFromBaseline(side, spanDimension)
+	if c.hasJob || hasOtherGroups || len(lost) == 1 && isOutlier(lost[0], rows, side) {
 		return nil
 	}
 	return lost
@@ -43,10 +40,11 @@ func (c *Comparison) differsFromBaseline(side int, what string) bool {
 	return slices.ContainsFunc(c.Differ, func(d Differ) bool { return d.What == what && d.Values[side] != d.Values[0] })
 }
 
-// causeAdvice returns how to find the cause of the first variant's large loss, or "" if none has one.
+// causeAdvice returns how to find the cause of the first variant's large loss, or "" if none has one. A variant with another
+// method has no known loss.
 func (c *Comparison) causeAdvice(all []outcome) string {
 	for _, o := range all {
-		if lost := c.largeLosses(o.side); len(lost) > 0 {
+		if lost := c.largeLosses(o.side); len(lost) > 0 && c.methodsOf(o.side) == nil {
 			return fmt.Sprintf("find why %s is so much slower: %s", c.label(o.side), c.causeStep(o.side, lost))
 		}
 	}
@@ -55,22 +53,15 @@ func (c *Comparison) causeAdvice(all []outcome) string {
 
 // causeStep begins with the most specific clue that the results have.
 func (c *Comparison) causeStep(side int, lost []*Row) string {
-	isSmallCost := func(r *Row) bool {
-		a, b := r.Cells[0].Seconds, r.Cells[side].Seconds
-		return a != nil && b != nil && *b-*a <= maxMethodCost
-	}
 	var found clues
-	var methods []methodChange
 	if c.clues != nil { // a comparison that was decoded from JSON has none
-		found, methods = c.clues[side-1], c.methods[side-1]
+		found = c.clues[side-1]
 	}
 	check := "run busbw check on its nodes"
 	if slices.ContainsFunc(lost, func(r *Row) bool { return r.Scope != record.IntraScope }) {
 		check = "run busbw check and busbw pairs on its nodes"
 	}
 	switch {
-	case methods != nil && sliceutil.All(lost, isSmallCost):
-		return methods[0].step
 	case found.remedy != "":
 		return textfmt.SanitizeText(found.remedy)
 	case found.lostPath != "":
@@ -86,7 +77,7 @@ func (c *Comparison) causeStep(side int, lost []*Row) string {
 // changedSetup names the settings, versions and nodes in which a variant differs from the baseline.
 func (c *Comparison) changedSetup(side int) []string {
 	return sliceutil.Filter(c.respects(side), func(what string) bool {
-		isMethod := slices.Contains([]string{"mode", timingDimension, layoutDimension}, what)
+		isMethod := slices.Contains([]string{"mode", timingDimension, iterationsDimension, layoutDimension}, what)
 		return !isMethod && what != "version" // of the benchmark
 	})
 }

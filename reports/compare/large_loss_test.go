@@ -42,17 +42,17 @@ func TestALargeLossLeadsToItsCause(t *testing.T) {
 		edits []recordEdit
 		want  string // in the next step
 	}{
-		"just under half":         {[]recordEdit{takes(1.99)}, repeat},
-		"half":                    {[]recordEdit{takes(2)}, "busbw pairs"},
-		"at one size":             {[]recordEdit{only(1<<30, 2, takes(3))}, "busbw pairs"},
-		"an outlier":              {[]recordEdit{only(8, 1, takes(3))}, repeat},
-		"a gain":                  {[]recordEdit{takes(0.3)}, repeat},
-		"more ranks":              {[]recordEdit{takes(3), grouped("global", 8, 1, 64)}, repeat},
-		"a setting":               {[]recordEdit{takes(3), func(r *record.Result) { r.Config["NCCL_PROTO"] = "LL" }}, "NCCL_PROTO of A"},
-		"a slower path":           {[]recordEdit{takes(3), over(record.LinkTCP)}, overRDMA},
-		"a cause in the log":      {[]recordEdit{takes(3), explained}, "disable ACS"},
-		"the layout":              {[]recordEdit{only(8, 2, takes(3)), oneThread}, "-t 1 -g 1"},
-		"too much for the layout": {[]recordEdit{takes(3), oneThread}, "busbw pairs"},
+		"just under half":          {[]recordEdit{takes(1.99)}, repeat},
+		"half":                     {[]recordEdit{takes(2)}, "busbw pairs"},
+		"at one size":              {[]recordEdit{only(1<<30, 2, takes(3))}, "busbw pairs"},
+		"an outlier":               {[]recordEdit{only(8, 1, takes(3))}, repeat},
+		"a gain":                   {[]recordEdit{takes(0.3)}, repeat},
+		"more ranks":               {[]recordEdit{takes(3), grouped("global", 8, 1, 64)}, repeat},
+		"a setting":                {[]recordEdit{takes(3), func(r *record.Result) { r.Config["NCCL_PROTO"] = "LL" }}, "NCCL_PROTO of A"},
+		"a slower path":            {[]recordEdit{takes(3), over(record.LinkTCP)}, overRDMA},
+		"a cause in the log":       {[]recordEdit{takes(3), explained}, "disable ACS"},
+		"the layout":               {[]recordEdit{only(8, 2, takes(3)), oneThread}, "-t 1 -g 1"},
+		"the layout, at all sizes": {[]recordEdit{takes(3), oneThread}, "-t 1 -g 1"},
 	} {
 		next := mustCompare(t, []Side{logOf("A"), logOf("B", c.edits...)}, CompareOptions{}).Conclude().Next
 		if !strings.Contains(next, c.want) || c.want != repeat && strings.Contains(next, repeat) {

@@ -26,10 +26,15 @@ func timingOf(r *record.Result) string {
 	switch {
 	case !isMean || !r.OnNCCL() || r.Mode != record.Pipelined || r.GraphLaunches > 0:
 		return ""
-	case r.EndsOnly || r.IsImported() && len(r.Seconds) <= 1:
+	case r.EndsOnly || r.IsImported() && !logTimedEach(r):
 		return timedAtEnds
 	}
 	return timedEach
+}
+
+// logTimedEach reports whether an import has times of single iterations. Release 0.12 stored only the times.
+func logTimedEach(r *record.Result) bool {
+	return len(r.Seconds) > 1 || r.Stated != nil && (r.Stated.TimedEach || r.Stated.Min != nil)
 }
 
 // layoutOf describes how the ranks of a node were run, or returns "" if that is unknown.
@@ -65,27 +70,45 @@ func (m methodChange) text() string {
 
 // A methodSample is one record of a side.
 type methodSample struct {
-	label string
+	label         string
+	hasFixedCount bool // see runsWithFixedCount
 	*record.Result
+}
+
+// A methodPair is one case of two sides: the one to measure again if their methods differ, and the one to follow.
+type methodPair struct{ again, like methodSample }
+
+// methodPairs returns the cases that a variant shares with the baseline.
+func methodPairs(sides []Side, side int, cases map[string][][]record.Result, order []string) (pairs []methodPair) {
+	fixed := map[int]map[string]bool{0: runsWithFixedCount(sides[0]), side: runsWithFixedCount(sides[side])}
+	sample := func(k string, side int) methodSample {
+		r := firstOf(cases[k][side:side+1], hasMethod)
+		return methodSample{textfmt.SanitizeCell(sides[side].Label), r != nil && fixed[side][r.Run], r}
+	}
+	for _, k := range order {
+		again, like := sample(k, side), sample(k, 0)
+		if like.Result == nil || again.Result == nil {
+			continue
+		}
+		if again.IsImported() && !like.IsImported() { // busbw can follow a log
+			again, like = like, again
+		}
+		pairs = append(pairs, methodPair{again, like})
+	}
+	return pairs
 }
 
 // methodChanges returns the first difference in timing and the first in layout, in the cases that a variant shares with the baseline.
 func methodChanges(sides []Side, side int, cases map[string][][]record.Result, order []string) (all []methodChange) {
-	base, mine := textfmt.SanitizeCell(sides[0].Label), textfmt.SanitizeCell(sides[side].Label)
+	both := textfmt.SanitizeCell(sides[side].Label) + " and " + textfmt.SanitizeCell(sides[0].Label)
+	pairs := methodPairs(sides, side, cases, order)
 	for _, aspect := range []struct {
 		what string
 		step func(again, like methodSample) string
 	}{{"timing", timingStep}, {"layout", layoutStep}} {
-		for _, k := range order {
-			like, again := methodSample{base, firstOf(cases[k][:1], hasMethod)}, methodSample{mine, firstOf(cases[k][side:side+1], hasMethod)}
-			if like.Result == nil || again.Result == nil {
-				continue
-			}
-			if again.IsImported() && !like.IsImported() { // busbw can follow a log
-				again, like = like, again
-			}
-			if step := aspect.step(again, like); step != "" {
-				all = append(all, methodChange{aspect.what, mine + " and " + base, step})
+		for _, p := range pairs {
+			if step := aspect.step(p.again, p.like); step != "" {
+				all = append(all, methodChange{aspect.what, both, step})
 				break
 			}
 		}
@@ -122,6 +145,12 @@ func timingStep(again, like methodSample) string {
 		with = append(with, "-I 1")
 	case needs == timedAtEnds && has == timedEach:
 		without = append(without, "-I", "-J")
+	}
+	switch {
+	case needsIterations(again, like):
+		with = append(with, fmt.Sprintf("-n %d", like.Iterations()))
+	case with == nil && without == nil && needsIterations(like, again): // no -n follows the counts of --time
+		return measureAgain(like.label, fmt.Sprintf("-n %d", again.Iterations()), nil)
 	}
 	return measureAgain(again.label, strings.Join(with, " "), without)
 }
@@ -167,4 +196,22 @@ func measureAgain(label, with string, without []string) string {
 // methodTexts returns a note for each difference in timing or layout.
 func (c *Comparison) methodTexts() []string {
 	return sliceutil.Map(slices.Concat(c.methods...), methodChange.text)
+}
+
+// methodsOf returns how a variant's method differs from the baseline's.
+func (c *Comparison) methodsOf(side int) []methodChange {
+	if c.methods == nil { // a comparison that was decoded from JSON has none
+		return nil
+	}
+	return c.methods[side-1]
+}
+
+// methodAdvice returns how to make the method of the first variant that differs in it equal to the baseline's, or "".
+func (c *Comparison) methodAdvice(all []outcome) string {
+	for _, o := range all {
+		if changes := c.methodsOf(o.side); changes != nil {
+			return joinClauses(sliceutil.Map(changes, func(m methodChange) string { return m.step })...)
+		}
+	}
+	return ""
 }

@@ -43,13 +43,18 @@ func groupingOf(r *record.Result, scope string) grouping {
 	return grouping{r.Op, scope, r.Nodes, max(r.Groups, 1), r.Ranks}
 }
 
+// spanOf returns the nodes of each group in scope global, or 0 if that is unknown or the groups differ.
+func spanOf(r *record.Result) int {
+	if r.Split == nil && r.Groups > 1 { // an imported split
+		span, _ := strconv.Atoi(r.Effective[record.GroupNodes])
+		return span
+	}
+	return r.NodesPerGroup()
+}
+
 // narrowScope returns intra or cross for a record of scope global that has the groups of that scope, and otherwise "".
 func narrowScope(r *record.Result) string {
-	span := r.NodesPerGroup()
-	if r.Split == nil && r.Groups > 1 {
-		span, _ = strconv.Atoi(r.Effective[record.GroupNodes]) // of an imported split; 0 if the groups differ
-	}
-	switch {
+	switch span := spanOf(r); {
 	case r.Scope != record.GlobalScope || r.HasUnequalGroups():
 		return ""
 	case span == 1 && max(r.Groups, 1) == r.Nodes:

@@ -1,0 +1,89 @@
+package compare
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// explainNoOverlap returns why the sides have no case in common.
+func explainNoOverlap(sides []Side, apart []string) string {
+	var why []string
+	for _, d := range slices.Concat([]string{"op", "scope", "dtype", "size"}, apart) {
+		values := disjointValues(sides, func(r *record.Result) string { return caseField(r, d) })
+		if values == "" {
+			continue
+		}
+		if d == "scope" {
+			if ranks := disjointRanks(sides); ranks != "" {
+				why = append(why, "the test has "+ranks)
+				if !anySide(sides, func(r record.Result) bool { return r.Groups > 1 }) {
+					continue // each scope is only a name for all ranks
+				}
+			}
+		}
+		why = append(why, d+" is "+values)
+	}
+	if why == nil {
+		return "the inputs share no combination of operation, scope and size"
+	}
+	return strings.Join(why, "; ")
+}
+
+// disjointRanks is disjointValues for the ranks and nodes that took part. It returns "" if some are unknown.
+func disjointRanks(sides []Side) string {
+	if anySide(sides, func(r record.Result) bool { return r.Ranks == 0 }) {
+		return ""
+	}
+	lacksNodes := anySide(sides, func(r record.Result) bool { return r.Nodes == 0 })
+	return disjointValues(sides, func(r *record.Result) string {
+		ranks := textfmt.Count(r.TotalRanks(), "rank")
+		if lacksNodes {
+			return ranks
+		}
+		return ranks + " on " + textfmt.Count(r.Nodes, "node")
+	})
+}
+
+// disjointValues returns a text such as "float in A and half in B", or "" if the baseline shares a value with a variant.
+func disjointValues(sides []Side, of func(*record.Result) string) string {
+	const maxListed = 5
+	values := make([][]string, len(sides))
+	for i, s := range sides {
+		for j := range s.Results {
+			values[i] = textfmt.AppendUnique(values[i], cmp.Or(textfmt.SanitizeCell(of(&s.Results[j])), "unknown"))
+		}
+	}
+	ofVariants := slices.Concat(values[1:]...)
+	if slices.ContainsFunc(values[0], func(v string) bool { return slices.Contains(ofVariants, v) }) {
+		return ""
+	}
+	var parts []string
+	for i, v := range values {
+		if len(v) > maxListed {
+			v = append(v[:maxListed], "…")
+		}
+		parts = append(parts, strings.Join(v, ", ")+" in "+sides[i].Label)
+	}
+	return strings.Join(parts, " and ")
+}
+
+func caseField(r *record.Result, d string) string {
+	switch d {
+	case "op":
+		return r.Op
+	case "scope":
+		return r.Scope
+	case "dtype":
+		return r.Dtype
+	case "size":
+		if !r.HasSize() {
+			return ""
+		}
+		return textfmt.Size(r.RequestedBytes())
+	}
+	return dimension(r, d)
+}
