@@ -96,27 +96,28 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 
 // DataPortStates judges the physical and logical state of ports that are known to carry data, and of their bonds' members.
 func DataPortStates(ports []Port) (out []record.Finding) {
-	ifUnused := remedyIfUnused(ports)
+	before, after := remediesIfUnused(ports)
 	for _, p := range ports {
 		f := stateFinding(p)
 		if f.Verdict == record.Fail && !p.hasPeer() {
-			f.Remedy += ifUnused
+			f.Remedy = before + f.Remedy + after
 		}
 		out = append(append(out, f), memberStates(p)...)
 	}
 	return out
 }
 
-// remedyIfUnused returns what to add to the remedy of a port without a link, if so many have none that it may be by design.
-func remedyIfUnused(ports []Port) string {
+// remediesIfUnused returns what to put around the remedy of a port without a link, if so many have none that it may be by design.
+// The conclusion shows only the first clause.
+func remediesIfUnused(ports []Port) (before, after string) {
 	switch {
 	case !slices.ContainsFunc(ports, Port.hasPeer):
-		return "; if the node has no fabric on purpose, test its GPUs, and TCP between nodes, with NCCL_IB_DISABLE=1 busbw run; " +
-			"if other RDMA ports carry its data, name them in NCCL_IB_HCA"
+		return "connect the ports, or if the node has no fabric on purpose, test it without them: NCCL_IB_DISABLE=1 busbw run; ",
+			"; if other RDMA ports carry its data, name them in NCCL_IB_HCA"
 	case mayBeUncabled(ports):
-		return "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or state them with --network or a profile"
+		return "", "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or state them with --network or a profile"
 	}
-	return ""
+	return "", ""
 }
 
 // mayBeUncabled reports whether the ports without a link may be so by design, as with four of eight NICs cabled.
