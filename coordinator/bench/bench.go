@@ -40,7 +40,7 @@ type Bench struct {
 	Source        string      // "busbw VERSION"
 	Token         []byte      // 32 random bytes that authenticate this launch's connections
 	Calibration   Calibration // if an earlier launch has filled it in, Open does not measure the limits
-	LaunchNote    string      // Measure moves it into the notes of the next result
+	ResumedOn     string      // Measure moves it into the next result
 	session       commander
 	req           *Request
 	addrs         []string

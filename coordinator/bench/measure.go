@@ -21,8 +21,9 @@ import (
 func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err error) {
 	defer func() {
 		res.Ended, res.Inventory, res.HostNames = time.Now().UTC(), b.takeInventory(), b.takeHostNames()
-		if b.LaunchNote != "" {
-			res.Notes, b.LaunchNote = append(slices.Clip(res.Notes), b.LaunchNote), ""
+		res.ResumedOn, b.ResumedOn = b.ResumedOn, ""
+		if note := res.ResumeNote(); note != "" {
+			res.Notes = append(slices.Clip(res.Notes), note)
 		}
 		err = b.explainUnreached(c, err)
 	}()

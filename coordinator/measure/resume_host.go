@@ -49,7 +49,7 @@ func (c *hostChange) admit(b *bench.Bench) error {
 			return refuse(item, had, cmp.Or(has, "none"))
 		}
 	}
-	b.LaunchNote = fmt.Sprintf("began on host %s, and was resumed on host %s", from, to)
+	b.ResumedOn = c.to
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/compare"
 	"busbw/reports/record"
 )
 
@@ -48,6 +49,12 @@ func TestResumeOnAnotherHost(t *testing.T) {
 			got, err := Sweep(t.Context(), second, o)
 			for _, f := range got.files {
 				all = append(all, f.results...)
+			}
+			if err == nil {
+				tuning, err := compare.Tune(got.Trials(), nil, 0.02)
+				if err != nil || !strings.Contains(tuning.Conclude().Note, newName) {
+					t.Errorf("the conclusion does not name %s: %v", newName, err)
+				}
 			}
 			return all, err
 		},

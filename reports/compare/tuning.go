@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -39,6 +40,7 @@ type Tuning struct {
 
 	withoutBaseline []Row // the cases in which the baseline has no valid result
 	carriers        []carrierChange
+	resumeNote      string // see record.Result.ResumeNote
 	channelsWarning string // one of Warnings, for JSON only: other formats have the line "cost"
 }
 
@@ -142,6 +144,9 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 		t.inspectSetting(i, rows, cases, order)
 		s, why := &t.Settings[i], firstError(trials[i].Results)
 		s.failed, s.cause = why != "", record.FirstErrorCause(trials[i].Results)
+		for k := range trials[i].Results {
+			t.resumeNote = cmp.Or(t.resumeNote, trials[i].Results[k].ResumeNote())
+		}
 		if s.Launches == 0 && s.Out == "" {
 			s.Why = why
 		}

@@ -78,6 +78,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 		c.AddUnjudged(what)
 	}
 	c.AddUnjudged(conclusion.LoweredSizes(t.baseline))
+	c.Note = joinClauses(c.Note, t.resumeNote)
 	// A setting may be meant to change the link, so that is no gap.
 	c.Note = joinClauses(c.Note, textfmt.Some(sliceutil.Map(t.carriers, func(change carrierChange) string { return change.text })))
 	if len(out) > 0 {

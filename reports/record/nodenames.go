@@ -6,6 +6,7 @@ import (
 
 	"busbw/reports/nodename"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
 // NodesOf returns the distinct nodes of results, with the host names that any of them has recorded.
@@ -77,3 +78,11 @@ const UnnamedNode = "local0"
 
 // IsUnnamed reports whether hosts is a single node whose host name was not stored.
 func IsUnnamed(hosts []string) bool { return slices.Equal(hosts, []string{UnnamedNode}) }
+
+// ResumeNote names both hosts of a run that was resumed on another one. It returns "" unless r has ResumedOn.
+func (r *Result) ResumeNote() string {
+	if r.ResumedOn == "" || len(r.Hosts) == 0 {
+		return ""
+	}
+	return "began on host " + textfmt.SanitizeNode(r.Hosts[0]) + ", and was resumed on host " + textfmt.SanitizeNode(r.ResumedOn)
+}

@@ -130,6 +130,8 @@ type Result struct {
 
 	// HostNames holds the nodes' own host names, by their names in Hosts, where those differ. A launch stores them once.
 	HostNames map[string]string `json:"host_names,omitempty"`
+	// ResumedOn is the host that has resumed the run under the name in Hosts. A launch stores it once.
+	ResumedOn string `json:"resumed_on,omitempty"`
 
 	ErrorKind   string `json:"error_kind,omitempty"`   // ErrorHang, ErrorRefused, ErrorOccupied or ErrorBusyCPU; absent for other errors
 	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
