@@ -45,13 +45,14 @@ func (p *Spec) applyFile(s settings.FileSetting) error {
 	if s.Value == "" || isReplaced || !isForNative && !isForNCCL {
 		return nil
 	}
+	native := strings.TrimSpace(s.Value) // as Parse reads it
 	switch _, _, err := settings.Parse([]string{s.Name + "=" + s.Value}); {
 	case !isForNative:
 		s.Unused = true
 	case settings.IsRunWide(name): // the coordinator takes it if all nodes agree
-		s.Unused = p.Settings[name] != s.Value
+		s.Unused = p.Settings[name] != native
 	case err == nil:
-		p.Settings[name] = s.Value
+		p.Settings[name] = native
 	case isForNCCL: // it may know values that the native engine does not
 		s.Unused = true
 	default:

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,5 +84,52 @@ func TestPrecedenceOnNCCL(t *testing.T) {
 				t.Errorf("%s: job %q, worker %q, file %q: NCCL gets %v, listed: %v", name, job, worker, file, p.NCCL, p.Files)
 			}
 		}
+	}
+}
+
+// A file is no shell script: NCCL takes the name and the value of a line as they are (src/misc/param.cc).
+func TestConfLinesAreReadAsNCCLReadsThem(t *testing.T) {
+	const name = "NCCL_P2P_DISABLE"
+	for text, want := range map[string]string{
+		name + "=1":                      "1",
+		name + "=1\r\n":                  "1",
+		name + "= 1 \n":                  " 1 ",
+		name + "=\"1\"\n":                `"1"`,
+		name + "=1 # slow\n":             "1 # slow",
+		name + " = 0\n" + name + "=1\n":  "1",
+		name + " = 1\n":                  "",
+		name + "\t=1\n":                  "",
+		" " + name + "=1\n":              "",
+		"export " + name + "=1\n":        "",
+		"\ufeff" + name + "=1\n":         "",
+		"#" + name + "=1\n = 1\n=1\n1\n": "",
+	} {
+		path := filepath.Join(t.TempDir(), "nccl.conf")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var listed []settings.FileSetting
+		if want != "" {
+			listed = []settings.FileSetting{{Name: name, Value: want, File: path}}
+		}
+		if got := settings.ConfAssignments([]string{path}); !slices.Equal(got, listed) {
+			t.Errorf("%q assigns %q, want %q", text, got, listed)
+		}
+		p := Spec{NCCL: map[string]string{"NCCL_CONF_FILE": path}}
+		if err := p.ApplyDefaults(nil, ""); err != nil || p.NCCL[name] != want || fmt.Sprint(p.Files) != fmt.Sprint(listed) {
+			t.Errorf("%q: NCCL gets %q, and %q is listed (%v); want %q", text, p.NCCL, p.Files, err, want)
+		}
+	}
+}
+
+// The native engine ignores blanks around a value, in a file as in the environment.
+func TestNativeEngineTakesAValueWithBlanks(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "nccl.conf")
+	if err := os.WriteFile(path, []byte("NCCL_IB_TC= 106 \nNCCL_ALGO=Ring \n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := Spec{Settings: map[string]string{"NCCL_CONF_FILE": path, "NCCL_ALGO": "Ring"}}
+	if err := p.ApplyDefaults(nil, ""); err != nil || p.Settings["NCCL_IB_TC"] != "106" || len(p.Files) != 2 || p.Files[1].Unused {
+		t.Errorf("%q, %+v, %v", p.Settings, p.Files, err)
 	}
 }

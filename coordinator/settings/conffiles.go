@@ -44,7 +44,7 @@ const MaxNodeSettings = 2 * maxVariables
 // ReadConfFiles returns the first value that the files give to each variable of NCCL and its plugins.
 func ReadConfFiles(files []string) (out []FileSetting) {
 	for _, s := range ConfAssignments(files) {
-		if s.Name != ncclenv.ConfFileName && IsVariable(s.Name) && len(s.Value) < maxNCCLValue && len(out) < maxVariables {
+		if s.Name != ncclenv.ConfFileName && IsVariable(s.Name) && len(out) < maxVariables {
 			out = append(out, s)
 		}
 	}
@@ -63,13 +63,24 @@ func ConfAssignments(files []string) (all []FileSetting) {
 		b, _ := io.ReadAll(io.LimitReader(f, maxConfBytes))
 		f.Close()
 		for line := range strings.Lines(string(b)) {
-			if name, value, ok := strings.Cut(line, "="); ok && !strings.HasPrefix(line, "#") && !seen[name] {
+			if name, value, ok := parseConfLine(line); ok && !seen[name] {
 				seen[name] = true
-				all = append(all, FileSetting{Name: name, Value: strings.TrimSpace(value), File: file})
+				all = append(all, FileSetting{Name: name, Value: value, File: file})
 			}
 		}
 	}
 	return all
+}
+
+// maxConfValue is the number of bytes at which NCCL cuts a value.
+const maxConfValue = 1023
+
+// parseConfLine splits a line as NCCL 2.30 does (setEnvFile in src/misc/param.cc). Blanks, quotes and "export" stay part
+// of the name or the value. Nothing reads a variable with such a name, so ok is false for it, as for a comment.
+func parseConfLine(line string) (name, value string, ok bool) {
+	line = strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")
+	name, value, ok = strings.Cut(line, "=")
+	return name, value[:min(len(value), maxConfValue)], ok && name != "" && isShellName(name)
 }
 
 // IsPerNode reports whether each node may have its own value of a variable. The others apply to the whole run and

@@ -54,13 +54,15 @@ func checkNCCLConf(s *snapshot) []record.Finding {
 func (s *snapshot) parseNCCLFile(file string) (set []judge.Setting) {
 	for l := range strings.Lines(s.readFile(file)) {
 		if k, v, _ := strings.Cut(record.RedactText(l, nil), "="); isNCCLSetting(l) && len(set) < 32 {
-			set = append(set, judge.Setting{Name: strings.TrimSpace(k), Value: strings.TrimSpace(v)})
+			set = append(set, judge.Setting{Name: k, Value: strings.TrimSpace(v)})
 		}
 	}
 	return set
 }
 
 // isNCCLSetting reports whether a line of a configuration file sets a variable, and is short enough to be shown.
+// NCCL takes blanks for part of a name.
 func isNCCLSetting(line string) bool {
-	return strings.HasPrefix(strings.TrimSpace(line), "NCCL_") && strings.Contains(line, "=") && len(line) < 200
+	name, _, ok := strings.Cut(line, "=")
+	return ok && strings.HasPrefix(name, "NCCL_") && !strings.ContainsAny(name, " \t") && len(line) < 200
 }

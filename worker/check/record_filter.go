@@ -181,7 +181,6 @@ func keepNCCLSettings(text string) string {
 	var kept []string
 	for l := range strings.Lines(text) {
 		name, _, _ := strings.Cut(l, "=")
-		name = strings.TrimSpace(name)
 		if isNCCLSetting(l) || name == topoFileName || slices.Contains(ncclenv.CheckedNames(), name) {
 			kept = append(kept, redact(strings.TrimSpace(l)))
 		}

@@ -19,7 +19,7 @@ func (n *Node) NCCLValue(settings map[string]string, variable ncclenv.Checked) s
 	}
 	for _, file := range slices.Backward(NCCLFiles()) {
 		for l := range strings.Lines(rdma.ReadAttr(n.Root, ".", file)) {
-			if k, v, ok := strings.Cut(strings.TrimSpace(l), "="); ok && strings.TrimSpace(k) == name {
+			if k, v, ok := strings.Cut(l, "="); ok && k == name {
 				return strings.TrimSpace(v)
 			}
 		}

@@ -19,7 +19,7 @@ const DeclaredHostBridge = "pci:numa"
 // file if it exists, or else "".
 func TopologyFile(root fs.FS) string {
 	for line := range strings.Lines(rdma.ReadAttr(root, "etc", "nccl.conf")) {
-		if v, ok := strings.CutPrefix(strings.TrimSpace(line), "NCCL_TOPO_FILE="); ok {
+		if v, ok := strings.CutPrefix(line, "NCCL_TOPO_FILE="); ok {
 			return strings.Trim(path.Clean(strings.TrimSpace(v)), "/")
 		}
 	}
