@@ -8,17 +8,28 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
 // unsafeText says what is wrong with the lines of an unsafe setting.
 const unsafeText = "forces the algorithm even for groups, data types or reductions that cannot use it"
 
+// hasOnlyComments reports whether no variable selects the advised setting, as with CUDA graphs.
+func (a *Advice) hasOnlyComments() bool {
+	return len(a.Lines) > 0 && sliceutil.All(a.Lines, func(line string) bool { return strings.HasPrefix(line, "#") })
+}
+
 // concludeAdvice states the advice and its gain. Its outcome decides the next step.
 func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	name, gain := "the tuner file", "up to "+a.peak
-	if a.Setting != 0 {
-		name = "the printed shell lines for " + t.label(a.Setting)
+	apply := "copy both files to every node, and add the shell lines to your job"
+	switch {
+	case a.Setting == 0:
+	case a.hasOnlyComments():
+		name, apply = t.label(a.Setting), "change your job as the printed comment says"
+	default:
+		name, apply = "the printed shell lines for "+t.label(a.Setting), "add the printed shell lines to your job"
 	}
 	if a.loss != "" {
 		gain += ", but " + a.loss
@@ -32,12 +43,9 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	var next string
 	switch a.Outcome {
 	case Confirmed:
-		c.Verdict, c.Advice, next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), "add the printed shell lines to your job"
+		c.Verdict, c.Advice, next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), apply
 		if a.MeanGain != nil {
 			c.Advice += "; stalls take most of that gain: over all iterations, the speed changes by " + changeText(*a.MeanGain.Change)
-		}
-		if a.Setting == 0 {
-			next = "copy both files to every node, and add the shell lines to your job"
 		}
 	case Refuted:
 		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)

@@ -1,6 +1,11 @@
 package compare
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"busbw/reports/conclusion"
+)
 
 // The advice is the line 55. It peaks at 66, and the command 77 would measure it.
 func TestEachOutcomeOfAdvice(t *testing.T) {
@@ -39,5 +44,17 @@ func TestEachRuleHasARow(t *testing.T) {
 	for i, want := range []string{"8 64 2 16 1 32.0", "128 72 50.0"} {
 		expectListed(t, "sizes, group, channels and gain", want, numbersOf(affects.Rows[i]...))
 		expectListed(t, "columns", "5 5", len(affects.Heads), len(affects.Rows[i]))
+	}
+}
+
+func TestACommentIsNoShellLine(t *testing.T) {
+	for lines, want := range map[string]bool{"# a graph": false, "export A=1|# a graph": true} {
+		sweep := Tuning{Settings: []Tried{{Name: "base"}, {Name: "graphs=on"}}}
+		sweep.Advice = &Advice{Setting: 1, Outcome: Confirmed, Lines: strings.Split(lines, "|")}
+		var c conclusion.Conclusion
+		sweep.concludeAdvice(&c, sweep.Advice)
+		if strings.Contains(c.Advice, "shell lines") != want || strings.Contains(c.Next, "shell lines") != want {
+			t.Errorf("%s: %q, then %q", lines, c.Advice, c.Next)
+		}
 	}
 }
