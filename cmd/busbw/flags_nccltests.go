@@ -156,6 +156,9 @@ func (f *caseFlags) ncclTestsNotes(fl *pflag.FlagSet) (notes []string) {
 	if f.graphLaunches > 0 && f.blocking != 0 && fl.Changed("blocking") {
 		notes = append(notes, "-z 3 does not apply with -G: measuring as -z 0, like nccl-tests")
 	}
+	if f.warmup == 0 {
+		notes = append(notes, "-w 0 acts as -w 1: busbw sets its timeouts from an untimed first iteration")
+	}
 	if f.perIterSkip > 0 && !f.perIter {
 		notes = append(notes, "-K has no effect without -I 1")
 	}
@@ -253,6 +256,10 @@ func (f *caseFlags) applyNCCLTests(fl *pflag.FlagSet, r *bench.Request) error {
 	r.Split, r.NamesGPUs = f.splitRule, fl.Changed("ngpus") || f.threads > 1
 	if f.gpus*f.threads > 1 {
 		r.Layout = record.Threads
+	}
+	if f.gpus > 1 && r.OnNCCL() {
+		r.Notes = append(r.Notes, fmt.Sprintf("each GPU has a thread, as with nccl-tests' -t %d; with -g %d its GPUs share one, "+
+			"which adds latency", f.gpus*f.threads, f.gpus))
 	}
 	for _, name := range []string{"NCCL_TESTS_DEVICE", "NCCL_TESTS_MIN_BW"} {
 		if _, set := r.NCCL[name]; set && !slices.Contains(r.Engines, record.NativeEngine) { // that engine has its own note

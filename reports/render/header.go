@@ -225,7 +225,7 @@ func headerRows(run []record.Result) []headerRow {
 		return rows
 	}
 	rows = append(rows, headerRow{"compare", ncclTestsText(measured)})
-	if text := threadsDifference(measured); text != "" {
+	if text := threadsText(measured); text != "" {
 		rows = append(rows, headerRow{"threads", text})
 	}
 	if slices.ContainsFunc(measured, bypassesNVLinkFabric) {

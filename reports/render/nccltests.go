@@ -33,6 +33,7 @@ type NCCLTestsOptions struct {
 type NCCLTest struct {
 	measurements []*record.Measurement
 	options      NCCLTestsOptions
+	isCut        bool // its run has fewer results than it planned
 }
 
 // NCCLTests divides results into tests. Many parsers read only the first, so the order is global, cross, intra.
@@ -45,8 +46,13 @@ func NCCLTests(results []record.Result, o NCCLTestsOptions) (tests []NCCLTest) {
 	} else {
 		measurements = record.Measurements(results)
 	}
+	stored := map[string]int{} // by run
+	for i := range results {
+		stored[results[i].Run]++
+	}
+	endedEarly := func(m *record.Measurement) bool { return stored[m.Run] < m.Planned }
 	for _, test := range sliceutil.GroupBy(sliceutil.Pointers(measurements), testKey) {
-		tests = append(tests, NCCLTest{test, o})
+		tests = append(tests, NCCLTest{test, o, slices.ContainsFunc(test, endedEarly)})
 	}
 	slices.SortStableFunc(tests, func(a, b NCCLTest) int {
 		return scopeWidthOrder(a.measurements[0].Scope) - scopeWidthOrder(b.measurements[0].Scope)
@@ -165,11 +171,28 @@ func redopAndRoot(m *record.Measurement) (redop, root string) {
 // origin returns the comment that says who measured the test, and how. busbw import reads it.
 func (t NCCLTest) origin() string {
 	m := t.typical()
-	return fmt.Sprintf("# %s: engine %s, algorithm %s, scope %s, link %s, %s, %s; times: %s",
+	text := fmt.Sprintf("# %s: engine %s, algorithm %s, scope %s, link %s, %s, %s; times: %s",
 		textfmt.SanitizeCell(m.Source), textfmt.SanitizeCell(m.Engine), textfmt.SanitizeCell(m.RequestedAlgorithm()),
 		textfmt.SanitizeCell(m.Scope), textfmt.SanitizeCell(m.Link), textfmt.SanitizeCell(m.Mode),
 		groupsText(&m.Result), m.Timing())
+	if layout := m.RankLayout(); layout != "" {
+		text += "; layout: " + textfmt.SanitizeCell(layout)
+	}
+	return text
 }
+
+// threadsAndGPUs returns the -t and -g that give nccl-tests the layout of m. Both are 1 if it has none.
+func threadsAndGPUs(m *record.Measurement) (threads, gpus int) {
+	switch {
+	case m.Stated != nil && m.Stated.Threads > 0:
+		return int(m.Stated.Threads), int(m.Stated.GPUsPerThread)
+	case m.RankLayout() == record.Threads:
+		return ranksOnEachNode(&m.Result), 1
+	}
+	return 1, 1
+}
+
+func ranksOnEachNode(r *record.Result) int { return max(1, r.TotalRanks()/max(1, r.Nodes)) }
 
 // pairPlacements joins the out-of-place and in-place measurements of each size, sorted by size. A second
 // measurement of the same size and placement gets its own row: auto may choose differently in each launch.

@@ -18,22 +18,26 @@ import (
 const ncclJSONVersion = 3
 
 type ncclJSON struct {
-	Version int            `json:"version"`
-	Start   string         `json:"start_time"`
-	Args    []string       `json:"args"`
-	Env     []string       `json:"env"`
-	Config  ncclJSONConfig `json:"config"`
-	Results []ncclJSONRow  `json:"results"`
-	Wrong   struct {
-		Count int64 `json:"count"`
-		Okay  bool  `json:"okay,string"`
-	} `json:"out_of_bounds"`
-	Average struct {
-		Bandwidth *float64 `json:"bandwidth"`
-		Okay      string   `json:"okay"`
-	} `json:"average_bus_bandwidth"`
-	Errors []string `json:"errors"`
-	End    string   `json:"end_time"`
+	Version int              `json:"version"`
+	Start   string           `json:"start_time"`
+	Args    []string         `json:"args"`
+	Env     []string         `json:"env"`
+	Config  ncclJSONConfig   `json:"config"`
+	Results []ncclJSONRow    `json:"results"`
+	Wrong   *ncclJSONWrong   `json:"out_of_bounds,omitempty"` // see writeSummary
+	Average *ncclJSONAverage `json:"average_bus_bandwidth,omitempty"`
+	Errors  []string         `json:"errors"`
+	End     string           `json:"end_time"`
+}
+
+type ncclJSONWrong struct {
+	Count int64 `json:"count"`
+	Okay  bool  `json:"okay,string"`
+}
+
+type ncclJSONAverage struct {
+	Bandwidth *float64 `json:"bandwidth"`
+	Okay      string   `json:"okay"`
 }
 
 type ncclJSONConfig struct {
@@ -90,8 +94,9 @@ func (t NCCLTest) WriteJSON(w io.Writer, args []string) error {
 		}
 	}
 	sizes := t.sizes()
+	threads, gpus := threadsAndGPUs(m)
 	j.Config = ncclJSONConfig{
-		Threads: 1, GPUs: 1, MinBytes: sizes[0], MaxBytes: sizes[len(sizes)-1], Warmup: m.Warmup, Iterations: m.Iterations(),
+		Threads: threads, GPUs: gpus, MinBytes: sizes[0], MaxBytes: sizes[len(sizes)-1], Warmup: m.Warmup, Iterations: m.Iterations(),
 		Aggregate: max(m.Aggregate, 1), Validation: validationIterations(t.measurements), Graph: m.GraphLaunches,
 		Blocking: m.Mode != record.Pipelined, PerIter: t.options.PerIteration, Skip: t.options.Skip, Devices: devicesOf(m),
 		Origin: t.origin(),
@@ -105,8 +110,13 @@ func (t NCCLTest) WriteJSON(w io.Writer, args []string) error {
 			Iterations: m.Iterations(), Experiment: t.title(),
 		})
 	}
-	j.Wrong.Count, j.Average.Bandwidth = t.totals()
-	j.Wrong.Okay, j.Average.Okay = j.Wrong.Count == 0, "unchecked"
+	wrong, meanBusbw := t.totals()
+	if !t.isCut || wrong > 0 {
+		j.Wrong = &ncclJSONWrong{Count: wrong, Okay: wrong == 0}
+	}
+	if !t.isCut {
+		j.Average = &ncclJSONAverage{Bandwidth: meanBusbw, Okay: "unchecked"}
+	}
 	return json.NewEncoder(w).Encode(j)
 }
 

@@ -12,8 +12,10 @@ import (
 // NCCLTestsDifferences says how busbw's results on NCCL were measured differently from nccl-tests. It is for the formats
 // that have no header.
 func NCCLTestsDifferences(results []record.Result) []string {
-	measured := ownCollectives(results)
-	return slices.DeleteFunc([]string{timingDifference(measured), threadsDifference(measured)}, func(text string) bool { return text == "" })
+	if text := timingDifference(ownCollectives(results)); text != "" {
+		return []string{text}
+	}
+	return nil
 }
 
 // ncclTestsText says whether the results are what nccl-tests measures when it is started on the same nodes, or what they lack.
@@ -46,7 +48,7 @@ const NCCLTestsIterations = 20
 // matchText names the scope of results that have all ranks, and are timed as nccl-tests times them.
 func matchText(results []*record.Result) string {
 	text := "scope " + widest(results).Scope + " on NCCL is what nccl-tests measures"
-	if !widest(results).IsPlain() {
+	if r := widest(results); !r.IsPlain() || r.Mode != record.Pipelined {
 		return text + " with the same options"
 	}
 	if slices.ContainsFunc(results, func(r *record.Result) bool { return r.Batch > 0 && r.Batch != NCCLTestsIterations }) {
@@ -60,22 +62,28 @@ func widest(results []*record.Result) *record.Result {
 	return slices.MaxFunc(results, func(a, b *record.Result) int { return record.ScopeOrder(a.Scope) - record.ScopeOrder(b.Scope) })
 }
 
-// timingDifference says how the timing of the results on NCCL differs from the default of nccl-tests, or returns "".
+// timingDifference says how the timing of the results on NCCL differs from that of nccl-tests with the same flags, or
+// returns "". -z 3 is a difference, because it is also busbw's default.
 func timingDifference(results []*record.Result) string {
 	for _, r := range sliceutil.Filter(results, (*record.Result).OnNCCL) {
-		const waits = "the run waits after each collective; to match nccl-tests, use "
 		switch {
-		case r.Mode != record.Pipelined && r.Average != "":
-			return waits + "-z 0"
-		case r.Mode != record.Pipelined:
-			return waits + asFlag(r)
+		case r.Mode == record.Barrier && r.Average != "":
+			return "the run waits after each collective, as nccl-tests does with -z 3; to match its default, use -z 0"
+		case r.Mode != record.Pipelined && r.Average == "":
+			return "the run waits after each collective; to match nccl-tests, use " + asFlag(r)
 		case r.Average == "":
 			return "the run shows medians of the slowest rank; to match nccl-tests, use " + asFlag(r)
-		case !r.EndsOnly && r.GraphLaunches == 0:
+		case hasTimedEvents(r):
 			return "the run has a timed event after each collective, which nccl-tests has only with -I 1"
 		}
 	}
 	return ""
+}
+
+// hasTimedEvents reports whether busbw queued a timed event after each of r's collectives on NCCL.
+func hasTimedEvents(r *record.Result) bool {
+	isOwn := r.OnNCCL() && !r.IsImported() && !r.IsPrediction()
+	return isOwn && r.Mode == record.Pipelined && !r.EndsOnly && r.GraphLaunches == 0
 }
 
 // asFlag returns the flag that measures the operation of r as nccl-tests does.
@@ -87,11 +95,11 @@ func asFlag(r *record.Result) string {
 	return flag
 }
 
-// threadsDifference says that -g means something else in nccl-tests, or returns "" if no ranks on NCCL were threads.
-func threadsDifference(results []*record.Result) string {
+// threadsText names the flag of nccl-tests for ranks that are threads, or returns "" if no ranks on NCCL were.
+func threadsText(results []*record.Result) string {
 	for _, r := range results {
-		if gpus := r.TotalRanks() / max(1, r.Nodes); r.Layout == record.Threads && gpus > 1 {
-			return fmt.Sprintf("each GPU has a thread, as with nccl-tests' -t %d; its -g %[1]d uses one, which adds latency", gpus)
+		if gpus := ranksOnEachNode(r); r.Layout == record.Threads && gpus > 1 {
+			return fmt.Sprintf("each GPU has a thread, as with nccl-tests' -t %d", gpus)
 		}
 	}
 	return ""

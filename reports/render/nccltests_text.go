@@ -39,11 +39,13 @@ func writeNCCLTests(b *bytes.Buffer, results []record.Result, _ terminal.Termina
 func (t NCCLTest) writeText(b *bytes.Buffer) {
 	m, sizes := t.typical(), t.sizes()
 	fmt.Fprintf(b, "# Collective test starting: %s\n", t.title())
-	fmt.Fprintf(b, "# nThread 1 nGpus 1 minBytes %d maxBytes %d step: %s "+
+	threads, gpus := threadsAndGPUs(m)
+	fmt.Fprintf(b, "# nThread %d nGpus %d minBytes %d maxBytes %d step: %s "+
 		"warmup iters: %d iters: %d agg iters: %d validation: %d graph: %d unalign: %d\n",
-		sizes[0], sizes[len(sizes)-1], stepText(sizes), m.Warmup, m.Iterations(), max(m.Aggregate, 1),
+		threads, gpus, sizes[0], sizes[len(sizes)-1], stepText(sizes), m.Warmup, m.Iterations(), max(m.Aggregate, 1),
 		validationIterations(t.measurements), m.GraphLaunches, m.Unalign)
 	fmt.Fprintln(b, t.origin())
+	t.writeTiming(b)
 	fmt.Fprint(b, "#\n# Using devices\n")
 	writeDevices(b, m)
 	t.writeColumnHeadings(b)
@@ -64,6 +66,36 @@ func (t NCCLTest) writeText(b *bytes.Buffer) {
 			fmt.Fprintf(b, "# split %s: slowest at %s: %s\n", last.SplitRule(), bytesText(&last.Result), last.GroupName(g))
 		}
 	}
+	t.writeSummary(b)
+	for _, text := range t.failures() {
+		fmt.Fprintf(b, "# error: %s\n", text)
+	}
+	b.WriteByte('\n')
+}
+
+// writeTiming writes the lines with which nccl-tests announces -z and -I (writeDeviceReport in src/util.cu).
+func (t NCCLTest) writeTiming(b *bytes.Buffer) {
+	m := t.typical()
+	switch m.Mode {
+	case record.BarrierTimed:
+		b.WriteString("# Blocking Enabled: wait and barrier after each inner iteration (-m) \n")
+	case record.Blocking:
+		b.WriteString("# Blocking Enabled: wait after each inner iteration (-m), no barrier \n")
+	case record.Barrier:
+		b.WriteString("# Blocking Enabled: wait and barrier after each outer iteration (-n); time excludes barrier \n")
+	}
+	switch {
+	case t.options.PerIteration && t.options.Skip > 0:
+		fmt.Fprintf(b, "%s; summary skips first %d iterations \n", perIterationLine, t.options.Skip)
+	case t.options.PerIteration || hasTimedEvents(&m.Result):
+		b.WriteString(perIterationLine + " \n")
+	}
+}
+
+const perIterationLine = "# Per-Iteration Report: CUDA event timing; i_* uses max over process rows"
+
+// writeSummary writes the footer. nccl-tests prints none if it is stopped, so a cut test reports only wrong data.
+func (t NCCLTest) writeSummary(b *bytes.Buffer) {
 	wrong, meanBusbw := t.totals()
 	verdict, mean := "OK", "nan"
 	if wrong > 0 {
@@ -72,12 +104,15 @@ func (t NCCLTest) writeText(b *bytes.Buffer) {
 	if meanBusbw != nil {
 		mean = fmt.Sprintf("%.6g", *meanBusbw)
 	}
-	fmt.Fprintf(b, "# Out of bounds values : %d %s\n# Avg bus bandwidth    : %s \n", wrong, verdict, mean)
-	fmt.Fprintf(b, "#\n# Collective test concluded: %s\n%s#\n", t.title(), t.memoryLine())
-	for _, text := range t.failures() {
-		fmt.Fprintf(b, "# error: %s\n", text)
+	if !t.isCut || wrong > 0 {
+		fmt.Fprintf(b, "# Out of bounds values : %d %s\n", wrong, verdict)
 	}
-	b.WriteByte('\n')
+	if t.isCut {
+		b.WriteString("# incomplete: the run has fewer results than it planned\n")
+		return
+	}
+	fmt.Fprintf(b, "# Avg bus bandwidth    : %s \n", mean)
+	fmt.Fprintf(b, "#\n# Collective test concluded: %s\n%s#\n", t.title(), t.memoryLine())
 }
 
 func (t NCCLTest) writeColumnHeadings(b *bytes.Buffer) {

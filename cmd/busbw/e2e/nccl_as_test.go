@@ -37,3 +37,22 @@ func TestAsAProgramOfNCCLTests(t *testing.T) {
 		}
 	}
 }
+
+// The banner has the threads that ran. A note explains a flag only if busbw does something else than it says.
+func TestNotesOfAsConcernGivenFlags(t *testing.T) {
+	t.Parallel()
+	if !onNCCL(t, "FAKECUDA_MEM=32") {
+		return
+	}
+	for flags, hasNotes := range map[string]bool{"-t 2 -z 1": false, "-g 2 -w 0": true} {
+		cmd, out, errs := clitest.Command(t, strings.Fields("run --as all_reduce_perf -b 64 -e 64 -n 3 "+flags)...)
+		if err := cmd.Run(); err != nil || !strings.Contains(out.String(), "# nThread 2 nGpus 1 ") {
+			t.Errorf("%s: %v\n%s\n%s", flags, err, out, errs)
+		}
+		for _, subject := range []string{"nccl-tests", "-g 2", "-w 0"} {
+			if strings.Contains(errs.String(), subject) != hasNotes {
+				t.Errorf("%s: want a note about %s: %t\n%s", flags, subject, hasNotes, errs)
+			}
+		}
+	}
+}

@@ -222,7 +222,7 @@ func startedRanks(line []byte) int {
 
 // busbwHeader matches the line that busbw --format nccl writes above a table.
 var busbwHeader = lazyregexp.New(`^#\s.{0,200}: engine ([^,]{0,40}), algorithm ([^,]{0,60}), scope ([^,]{0,40}), ` +
-	`link ([^,]{0,40}), ([a-z-]{0,20}), `)
+	`link ([^,]{0,40}), ([a-z-]{0,20}), (?:.*; layout: ([a-z ]{1,20}))?`)
 
 // applyBusbwHeader copies the values of that line into r. busbw writes the kind of memory where nccl-tests has the
 // bus id.

@@ -22,7 +22,7 @@ type block struct {
 	op            string // named in the output, not on a command line
 	mode          string
 	timedEach     bool     // -I 1
-	busbwHeader   []string // engine, algorithm, scope, link and mode, if busbw wrote the text
+	busbwHeader   []string // engine, algorithm, scope, link, mode and layout, if busbw wrote the text
 	validations   []validation
 	averages      []average
 	memory        *record.MemoryUse // of -M 1
