@@ -160,7 +160,8 @@ func layoutStep(again, like methodSample) string {
 	if has, needs := layoutOf(again.Result), layoutOf(like.Result); has == "" || needs == "" || has == needs {
 		return ""
 	}
-	if like.Layout == record.SharedThreads && !again.IsImported() { // busbw has a thread for each GPU, as jobs do
+	// busbw has a thread for each GPU, as jobs do, and a log may be its saved table.
+	if like.Layout == record.SharedThreads && again.Layout != record.SharedThreads {
 		again, like = like, again
 	}
 	perNode := like.TotalRanks() / max(like.Nodes, 1) // a log may not show its nodes

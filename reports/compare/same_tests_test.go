@@ -120,7 +120,7 @@ func TestTheConclusionNamesTheFlagsForEqualMethods(t *testing.T) {
 		"threads":              {logOfThreads, asTwin, "B with -t 8 -g 1"},
 		"processes":            {asLog, inThreads, "B without -g and -t"},
 		"-g 8 against busbw":   {oneThread, inThreads, "A with -t 8 -g 1"},
-		"-g 8 against a log":   {oneThread, asLog, "B with -t 1 -g 8"},
+		"-g 8 against a log":   {oneThread, logOfThreads, "A with -t 8 -g 1"},
 		"an unknown layout":    {oldImport, oneThread, ""},
 	} {
 		var sides []Side

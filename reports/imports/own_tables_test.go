@@ -88,6 +88,10 @@ func TestOwnTableStatesItsTiming(t *testing.T) {
 		if got[0].Mode != c.mode || strings.Contains(table, "\n# Per-Iteration Report: ") != c.events {
 			t.Errorf("%+v: mode %s from\n%s", c, got[0].Mode, table)
 		}
+		again, _ := savedForms(t, got, render.NCCLTestsOptions{})
+		if _, got = importText(t, again); got[0].Stated.TimedEach != c.events {
+			t.Errorf("%+v: the import is written as\n%s", c, again)
+		}
 	}
 }
 

@@ -80,10 +80,12 @@ func timingDifference(results []*record.Result) string {
 	return ""
 }
 
-// hasTimedEvents reports whether busbw queued a timed event after each of r's collectives on NCCL.
+// hasTimedEvents reports whether each of r's collectives on NCCL was followed by a timed event.
 func hasTimedEvents(r *record.Result) bool {
-	isOwn := r.OnNCCL() && !r.IsImported() && !r.IsPrediction()
-	return isOwn && r.Mode == record.Pipelined && !r.EndsOnly && r.GraphLaunches == 0
+	if r.IsImported() {
+		return r.Stated != nil && r.Stated.TimedEach
+	}
+	return r.OnNCCL() && !r.IsPrediction() && r.Mode == record.Pipelined && !r.EndsOnly && r.GraphLaunches == 0
 }
 
 // asFlag returns the flag that measures the operation of r as nccl-tests does.
