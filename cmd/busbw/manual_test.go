@@ -110,6 +110,10 @@ func (p *page) try(t *testing.T, line string) error {
 			if err := os.WriteFile(filepath.Join(p.dir, m[1]), text, 0o644); err != nil {
 				return err
 			}
+		} else if strings.HasPrefix(line, "mpirun ") { // a run on this machine writes a log in its format
+			if out, err := p.sh(t, quickWrapper, "busbw run --op all_reduce --format nccl >"+m[1]); err != nil {
+				return fmt.Errorf("write %s: %w\n%s", m[1], err, out)
+			}
 		}
 	}
 	for _, w := range words(line) {
