@@ -80,14 +80,15 @@ func renderWithProfile(out, errs io.Writer, files []string, format string, plot 
 	v := verdict.OfFiles(files, &loaded, profile)
 	all, around, logged := loaded.Results, loaded.Attachments, loaded.Ends.Findings()
 	shown, c := around, &v.Conclusion
-	if format == fmtutil.HTMLFormat || format == fmtutil.MarkdownFormat {
+	isDocument := format == fmtutil.HTMLFormat || format == fmtutil.MarkdownFormat
+	if isDocument {
 		shown = v.Page
 	}
 	if loaded.Ends.HasLogs() && isStandaloneFormat(format) {
 		c = v.Standalone().Final
 	}
 	shown.Final = c
-	if format == fmtutil.HTMLFormat || format == fmtutil.MarkdownFormat { // their readers do not see the warnings
+	if isDocument { // its readers do not see the warnings
 		noted := *c
 		noted.AddNote(strings.Join(loaded.LeftOut, "; "))
 		shown.Final = &noted
