@@ -323,7 +323,7 @@ test-large-soak: ## run --soak 24h on 64 nodes opens with report and --resume
 test-large-accept: ## an acceptance of 2000 nodes writes its certificate (8 GB of memory)
 	GOMEMLIMIT=7GiB $(LARGE) -run '^TestLargeAcceptance$$' ./cmd/busbw -large
 
-# Whole acceptances of simulated HGX H100 nodes: the times in docs/reference/stages.md. ACCEPT lists the numbers of nodes.
+# Whole acceptances of simulated HGX H100 nodes: the times in docs/reference/verdicts.md. ACCEPT lists the numbers of nodes.
 ACCEPT := 100 1024
 .PHONY: bench-accept
 bench-accept: ## CPU time of the coordinator in an acceptance

@@ -26,7 +26,8 @@ func (x SlowInterval) halfway() float64 { return 1 + (x.Factor-1)/2 }
 
 const (
 	// minZScore is what the standardized rank sum of the most unusual range must exceed. Rounds in random order, of
-	// any distribution, do so in fewer than one of 10 000 series (see TestChance).
+	// any distribution, do so in fewer than one of 10 000 series (see TestChance). To exceed it takes at least nine slow
+	// rounds, and about 40 in all.
 	minZScore = 5
 	// maxCells bounds the work: a longer series is reduced to this many medians of neighboring rounds.
 	maxCells = 512

@@ -17,7 +17,11 @@
 // that into culprits. Replays of usual rounds time any loss (replays.go), and one of over a minute keeps its nodes from passing
 // (lasting.go).
 //
-// Where the data cannot decide, the [Report] proposes further measurements.
+// A trial needs four nodes. The search misses losses of under 15 % that come and go, and often misses a port if there is also a slow
+// uplink. It does not name an unsteady switch or uplink, and may blame their ports.
+//
+// Where the data cannot decide, the [Report] proposes further measurements. None can tell a node that is alone on its leaf switch from
+// that switch's uplink, so such a node can fail for its uplink.
 //
 // # An example
 //

@@ -14,6 +14,7 @@ import (
 
 // Other traffic on the uplinks leaves each port fast within its leaf. Pairs across leaves are slow even alone, unlike those that share
 // a link with each other. And they lose another amount each time, unlike those behind a slow link.
+// Most ports must have met a partner on their own leaf, for which the 12 rounds of a large cluster may be too few.
 
 // TrafficRemedy is what to do about other traffic.
 const TrafficRemedy = "test again at a quiet hour, or the nodes of one leaf switch at a time (--nodelist); " +
