@@ -15,7 +15,8 @@ type Ports struct {
 	To   uint16 `json:"to"`
 }
 
-// minPorts is enough for a worker, its job and a command on the same machine.
+// minPorts is enough for a worker, its job and a command on the same machine. A job needs one more port for each further
+// interface. Under Slurm or ssh, the worker's gossip takes another.
 const minPorts = 3
 
 // ParsePorts parses "FROM-TO".

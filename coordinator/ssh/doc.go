@@ -10,7 +10,8 @@
 // them apart from the greetings of login scripts.
 //
 // The command then joins every worker by gossip, so no host is special. A worker's life depends on a launch.Lease and not on
-// its ssh connection, which may drop during a long soak.
+// its ssh connection, which may drop during a long soak. If the command's machine vanishes, sshd keeps its idle session until its
+// ClientAliveInterval or TCP ends it.
 //
 // This package is not API.
 package ssh

@@ -57,7 +57,7 @@ func askHolder(name string) *launch.Activity {
 }
 
 // takeMachine shows the other workers of this machine that it is reserved. Only a worker that ssh has started yields to them:
-// otherwise any local user could block a service. Workers on loopback are a trial. The caller holds a.mu.
+// otherwise any local user could block a service. Workers on loopback only test busbw itself. The caller holds a.mu.
 func (a *agent) takeMachine(c *claim) (busy *launch.Activity) {
 	if a.machineLock != nil || a.opts.Bind.Addr().IsLoopback() {
 		return nil

@@ -11,6 +11,7 @@ secret: ""
 # The nodes that run a worker. The job runs on one of them. Both always tolerate a cordon.
 nodeSelector:
   nvidia.com/gpu.present: "true" # set by the GPU Operator
+  # nvidia.com/gpu.deploy.client: "true" # GPU Operator 26.7 or later then replaces a node's worker when it restarts the driver
 tolerations:
   - {key: nvidia.com/gpu, operator: Exists}
   - {key: busbw/accept, operator: Exists} # keep it, so that nodes that failed can be measured again
@@ -19,7 +20,8 @@ resources: {} # per worker
 # The claims of the workers' pods, which resources.claims names. On GB200 and GB300, the IMEX channel of a ComputeDomain:
 resourceClaims: [] # [{name: imex, resourceClaimTemplateName: busbw-imex}]
 
-# The annotations of the workers' pods. With the GPU Operator's NRI plugin, this one gives them the GPUs:
+# The annotations of the workers' pods. With the GPU Operator's NRI plugin, two steps give the workers the GPUs. Add the namespace
+# busbw to the container toolkit's variable NRI_MANAGEMENT_CDI_DEVICE_NAMESPACES, and set this annotation:
 # {nvidia.cdi.k8s.io/container.worker: management.nvidia.com/gpu=all}
 podAnnotations: {}
 
@@ -34,6 +36,7 @@ runtimeClassName: auto
 port: 7946
 
 # Added to the workers and to busbw accept, in the form of a pod's fields: for NCCL, its variables, or a profile.
+# Workers use the node's Kubernetes address, unless a variable such as NCCL_SOCKET_IFNAME chooses another.
 env: [] # [{name: LD_LIBRARY_PATH, value: /opt/nccl/lib}]
 volumes: [] # [{name: nccl, hostPath: {path: /opt/nccl/lib}}]
 volumeMounts: [] # [{name: nccl, mountPath: /opt/nccl/lib, readOnly: true}]
@@ -43,6 +46,8 @@ trustedDirs: [/usr/lib/busbw, /etc/busbw/nccl]
 
 # The resource name of an RDMA device plugin, e.g. rdma/hca_shared_devices_a. If set, workers run unprivileged:
 # they get /dev/infiniband from the plugin, and may lock memory. They ask for one device, unless resources has another number.
+# One is right for the shared RDMA plugin. Plugins for SR-IOV, host devices and EFA count each NIC as a device, so request all NICs, as in
+# resources: {limits: {vpc.amazonaws.com/efa: 32}}. No other pod gets those NICs until you uninstall the chart.
 rdmaResource: ""
 
 # The job that runs the acceptance test and labels the nodes.
@@ -50,6 +55,7 @@ accept:
   enabled: true
   profile: hgx-h100-ndr # a name from busbw profile list, auto, or a file in volumes
   # Additional flags of busbw accept, for every run. They override next, which replaces only their --only and --expect.
+  # --switch-counters does not work here: the job's pod has neither infiniband-diags nor the InfiniBand devices.
   args: [] # [--network=4x400]
   next: "" # the flags of a re-test or of the final acceptance. The commands that the job prints set it.
   soak: 30m # the soak of the final acceptance
