@@ -26,28 +26,42 @@ func fields(t reflect.Type, prefix string) (names []string) {
 	return names
 }
 
-// docs/reference/formats.md lists exactly the fields of the record and the formats, in order.
-func TestDocs(t *testing.T) {
-	text, err := os.ReadFile("../docs/reference/formats.md")
+// The pages of the manual that these tests compare with the code.
+const (
+	recordPage  = "docs/reference/record.md"
+	formatsPage = "docs/reference/formats.md"
+)
+
+func readPage(t *testing.T, page string) string {
+	t.Helper()
+	text, err := os.ReadFile("../" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	section := func(from, to string) (names []string) {
-		_, s, ok1 := strings.Cut(string(text), from)
-		s, _, ok2 := strings.Cut(s, to)
-		if !ok1 || !ok2 && to != "\x00" {
-			t.Fatalf("no section from %q to %q", from, to)
-		}
-		for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(s, -1) {
-			names = append(names, m[1])
-		}
-		return names
+	return string(text)
+}
+
+// rowNames returns the first cell of each table row between two headings of a page.
+func rowNames(t *testing.T, page, from, to string) (names []string) {
+	t.Helper()
+	_, s, ok1 := strings.Cut(readPage(t, page), from)
+	s, _, ok2 := strings.Cut(s, to)
+	if !ok1 || !ok2 {
+		t.Fatalf("%s has no section from %q to %q", page, from, to)
 	}
-	if got, want := section("## The record", "## What is derived"), fields(reflect.TypeFor[record.Result](), ""); !slices.Equal(got, want) {
-		t.Errorf("fields in docs/reference/formats.md: %q\nfields of Result: %q", got, want)
+	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(s, -1) {
+		names = append(names, m[1])
 	}
-	if got := section("## Formats", "### The format of nccl-tests"); !slices.Equal(got, render.Formats()) {
-		t.Errorf("formats in docs/reference/formats.md: %q, in the program: %q", got, render.Formats())
+	return names
+}
+
+// The manual lists exactly the fields of the record and the formats, in order.
+func TestDocs(t *testing.T) {
+	if got, want := rowNames(t, recordPage, "## Fields", "## Gaps"), fields(reflect.TypeFor[record.Result](), ""); !slices.Equal(got, want) {
+		t.Errorf("fields in %s: %q\nfields of Result: %q", recordPage, got, want)
+	}
+	if got := rowNames(t, formatsPage, "## Formats", "### The format of nccl-tests"); !slices.Equal(got, render.Formats()) {
+		t.Errorf("formats in %s: %q, in the program: %q", formatsPage, got, render.Formats())
 	}
 }
 
@@ -71,12 +85,9 @@ func constantsBeside(t *testing.T, name string) (values []string) {
 	return values
 }
 
-// The row of each field in docs/reference/formats.md names all values that results store in it.
+// The row of each field in the manual names all values that results store in it.
 func TestDocsNameStoredValues(t *testing.T) {
-	text, err := os.ReadFile("../docs/reference/formats.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := readPage(t, recordPage)
 	ops := append(constantsBeside(t, "NICLoopback"), record.IncidentOp, record.UnknownOp)
 	for _, op := range collectives.Ops() {
 		ops = append(ops, op.String())
@@ -85,11 +96,11 @@ func TestDocsNameStoredValues(t *testing.T) {
 		"verb": constantsBeside(t, "RunVerb"), "scope": constantsBeside(t, "IntraScope"), "op": ops,
 		"engine": constantsBeside(t, "NativeEngine"), "link": append(constantsBeside(t, "LinkMemory"), record.LinkTCP, record.LinkVerbs),
 	} {
-		_, row, _ := strings.Cut(string(text), "\n| `"+field+"` |")
+		_, row, _ := strings.Cut(text, "\n| `"+field+"` |")
 		row, _, _ = strings.Cut(row, "\n")
 		for _, v := range values {
 			if !strings.Contains(row, "`"+v+"`") {
-				t.Errorf("docs/reference/formats.md does not name the %s %q", field, v)
+				t.Errorf("%s does not name the %s %q", recordPage, field, v)
 			}
 		}
 	}

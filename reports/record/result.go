@@ -111,7 +111,7 @@ type Result struct {
 
 	Stated     *Stated           `json:"stated,omitempty"`    // the values printed in an imported log
 	Config     map[string]string `json:"config,omitempty"`    // settings in effect, by NCCL's or busbw's name
-	Effective  map[string]string `json:"effective,omitempty"` // their effects, as the ranks report them; see docs/reference/formats.md
+	Effective  map[string]string `json:"effective,omitempty"` // their effects, as the ranks report them; see docs/reference/record.md
 	Defaults   NodeSettings      `json:"defaults,omitempty"`  // the variables that nodes set, not the job
 	Gaps       Gaps              `json:"gaps,omitempty"`      // what the result does not cover
 	Notes      []string          `json:"notes,omitempty"`

@@ -14,6 +14,7 @@ type Waits struct {
 }
 
 // RankWaits divides a rank's mean time in one timed collective, in seconds, by what its thread waited for.
+// With a CUDA graph, all but the first rank of a node have only Peer. With -z 0, Driver includes launches that block on a full queue.
 type RankWaits struct {
 	Rank   int     `json:"rank"` // global
 	Host   string  `json:"host"`

@@ -8,8 +8,14 @@
 //
 // # Tables
 //
-// docs/reference/inputs.md lists the column names and the rules that decide a verdict. In addition:
+// docs/reference/inputs.md has the main column names and rules. In addition:
 //
+//   - A log without a result, or with wrong data, is a failed test. Zeros that fill at least half of an N×N table mean "not measured".
+//   - A node with a spreadsheet's error, such as #DIV/0!, is unknown. So is a node that an unused number of a row without a header
+//     would make slow, and one whose values differ by over 15 % for half of a port's repeated pairs.
+//   - Several bandwidth columns are days or rails if their names say so, and otherwise one table each. A column named baseline,
+//     reference, previous, before or old is used only if there is no other bandwidth.
+//   - A column "nodelist" holds both nodes, as in gpu[01-02]. Columns fwd_bw and rev_bw are like tx_gbps and rx_gbps.
 //   - A log that stops early without an error is skipped. Rows of totals and summary lines are skipped with a note.
 //   - A note names a pair that has a value over 15 % slower than its best, such as 30 and 48 GB/s.
 //   - A table is rejected if over a quarter of its rows lack a node, as happens with merged cells, or if it has only

@@ -5,5 +5,8 @@
 // NCCL logs a channel before it connects, so such a step must follow. The channels of send and receive are exempt, because NCCL
 // logs nothing after them. "Destroy COMPLETE" is not required: NCCL 2.30 logs it only if NCCL_DEBUG_SUBSYS includes DESTROY.
 //
+// A job that never finished connecting leaves its nodes unverified, as does an unknown error that ended it. After an error that
+// belongs to no node, such as an unlabeled timeout of PyTorch's watchdog, no node passes. After a lost peer, neither end does.
+//
 // This package is not API.
 package logs
