@@ -6,7 +6,11 @@
 //
 // It draws a sample of one-line faults and compiles all of them into each test binary, where a file switches them on.
 // The faults meet the tests of their own package first, and the survivors those of the packages that import it.
-// The source tree is not changed.
+// The source tree is not changed. No fault swaps fields or arguments.
+//
+// This tries all faults of one file. With the same journal, a second run tries only the survivors:
+//
+//	go run ./.ci/mutate -users=false -n 1000 -only level.go -journal caught.txt -limit 100ms ./coordinator/pairs
 package main
 
 import (

@@ -86,6 +86,8 @@ func withoutSerials(t record.Topology) record.Topology {
 	return t
 }
 
+// files returns the archive's files, except those of the recordings. People post archives in public, so
+// docs/reference/selftest.md#the-archive must name whatever a new file discloses.
 func (r *Report) files() []archiveFile {
 	versions := map[string]map[string]string{}
 	for _, n := range r.Nodes {

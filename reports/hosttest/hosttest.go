@@ -3,6 +3,10 @@
 // It clears the variables of busbw, NCCL, CUDA and Slurm. If the machine has devices, their libraries or configuration
 // files, the test binary runs again in a mount namespace that hides them. If that is denied, its tests run only if
 // they still cannot reach a device, a cluster or NCCL's settings.
+//
+// A debugger does not follow into that child process. With BUSBW_TEST_ISOLATION=off, the tests run in the first process, and can
+// reach the machine's devices and cluster. Tests on fake GPUs and of whole commands always start processes; use dlv attach for those.
+// To try the isolation, run a test as root through .ci/fakenode/run.
 package hosttest
 
 import (
