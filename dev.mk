@@ -302,7 +302,7 @@ SEQUENCES := 120
 test-sequences: ## more random sequences of cases on fake GPUs and NICs (root)
 	cd worker/runner && go test -count=1 -timeout 60m -run TestRandomSequences -sequences $(SEQUENCES)
 
-# The real program on fake HGX H100 nodes with a modelled clock, as root: the table in docs/evidence/speed.md. BENCH=/2x8 selects rows.
+# The real program on fake HGX H100 nodes with a modelled clock, as root (docs/evidence/speed.md). BENCH=/2x8 selects rows.
 .PHONY: bench-gpu
 bench-gpu: ## modelled bandwidth of the GPU data path (root)
 	cd worker/nodetest && BUSBW_NODES=1 go test -count=1 -timeout 60m -run 'TestBenchGPU$$$(BENCH)' -bench-gpu
@@ -323,7 +323,7 @@ test-large-soak: ## run --soak 24h on 64 nodes opens with report and --resume
 test-large-accept: ## an acceptance of 2000 nodes writes its certificate (8 GB of memory)
 	GOMEMLIMIT=7GiB $(LARGE) -run '^TestLargeAcceptance$$' ./cmd/busbw -large
 
-# Whole acceptances of simulated HGX H100 nodes: the times in docs/reference/verdicts.md. ACCEPT lists the numbers of nodes.
+# Whole acceptances of simulated HGX H100 nodes, with their modelled times. ACCEPT lists the numbers of nodes.
 ACCEPT := 100 1024
 .PHONY: bench-accept
 bench-accept: ## CPU time of the coordinator in an acceptance
@@ -384,7 +384,7 @@ faults: build ## what happens when a node fails during a command (root)
 	$(NORMAL_BUILD) go test -count=1 -timeout 15m -v -run 'TestFaultMatrix|$(SLOW_LINKS)' $(E2E)
 	go test -count=1 -timeout 20m -v -run 'TestCommandFaults|TestHangup|TestHeals' $(E2E) -command-faults
 
-# The coordinator's cost for these node counts: the table in docs/evidence/speed.md.
+# The coordinator's cost for these node counts (docs/evidence/speed.md).
 SCALE := 128 512 2000
 # Its last line: MANY real workers on this machine, a tenth of which are killed. Needs 16 GB of memory.
 MANY := 256

@@ -69,9 +69,9 @@ func BenchmarkMessages(b *testing.B) {
 	}
 }
 
-// TestBudget prints the instructions that busbw and perftest execute per message, as counted by valgrind, for
-// docs/evidence/speed.md. The fake libibverbs delivers at once, so there is no waiting. Startup costs cancel
-// out between two runs.
+// TestBudget prints the instructions that busbw and perftest execute per message, as counted by valgrind, without the driver's.
+// The fake libibverbs delivers at once, so there is no waiting. Startup costs cancel out between two runs.
+// docs/evidence/speed.md calculates from these counts how many ports one core can fill.
 func TestBudget(t *testing.T) {
 	if os.Getenv("BUSBW_BUDGET") == "" {
 		t.Skip("make rdma-budget")

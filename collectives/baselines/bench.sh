@@ -2,7 +2,10 @@
 # bench.sh BUSBW [run_peers.sh options] runs busbw and other libraries in turn on this machine. It prints their times,
 # then a table of ratios: the best other library's time over that of busbw, and of a bare exchange (bare.c).
 # A time is the median over runs of each run's median. With -p "", the bare exchange is the baseline.
-# See docs/evidence/speed.md.
+# docs/evidence/speed.md quotes the ratios of "-n 2 -r 11 -t 0.1" and "-n 4 -r 3". Times are those of the slowest rank, after a barrier.
+# All programs reuse their buffers, without huge pages.
+# Two differences count against busbw. Its broadcast makes no intermediate copy, so its root waits until all ranks have read the buffer.
+# With more ranks than cores, it also counts the wait for a CPU. MPI does neither.
 # As root it sets the system's TCP congestion control to Reno while it runs, because busbw selects Reno on loopback.
 # BBR, the default of some distributions, paces packets and would slow the others. PEERS_CC=bbr gives them BBR.
 set -euo pipefail

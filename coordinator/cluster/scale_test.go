@@ -17,7 +17,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// TestScale prints the join times of docs/evidence/speed.md for each node count in BUSBW_SCALE.
+// TestScale prints the join times for each node count in BUSBW_SCALE.
 func TestScale(t *testing.T) {
 	if os.Getenv("BUSBW_SCALE") == "" {
 		t.Skip("make scale")

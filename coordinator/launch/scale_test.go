@@ -32,8 +32,8 @@ func openFiles() int {
 	return len(all)
 }
 
-// TestScale prints the table of docs/evidence/speed.md: the coordinator's cost for each node count in BUSBW_SCALE. It takes
-// minutes.
+// TestScale prints the coordinator's cost for each node count in BUSBW_SCALE. The coordinator and the seed are real, and the
+// other workers are fakes whose runners do nothing. It takes minutes, and 1 GB of memory for 2000 nodes.
 func TestScale(t *testing.T) {
 	if os.Getenv("BUSBW_SCALE") == "" {
 		t.Skip("make scale")

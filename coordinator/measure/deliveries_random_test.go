@@ -222,7 +222,9 @@ func (row *deliveryRow) play(t *testing.T, seed uint64, n *deliveryTally) (isExa
 	return isExact
 }
 
-// TestTableOfDeliveries prints the table of docs/evidence/accuracy.md. With -seeds 1, it also prints the screen.
+// TestTableOfDeliveries prints the statuses of faulty and healthy nodes for each row. With -seeds 1, it also prints the screen.
+// docs/evidence/accuracy.md and docs/evidence/what-it-can-miss.md quote its results from seed 17001, which did not tune the rules.
+// A simulated round takes 8 s. Real rounds can be much shorter, and then miss more unsteady ports.
 func TestTableOfDeliveries(t *testing.T) {
 	if !*allDeliveries {
 		t.Skip("make test-deliveries runs it")

@@ -128,8 +128,9 @@ func scoreBursts(t *testing.T, tests int) (score burstScore) {
 	return score
 }
 
-// A burst as long as a round fails no healthy part, and hides no fault. For longer ones, the test only logs the numbers in
-// docs/evidence/accuracy.md.
+// A burst as long as a round fails no healthy part, and hides no fault. For longer ones, the test only logs the counts,
+// which docs/evidence/what-it-can-miss.md quotes. A burst slows every pair by 5 to 50 %, and all rounds together have 15 to 21 tests.
+// With other seeds, a burst of one round can fail a healthy part too.
 func TestBursts(t *testing.T) {
 	const testsPerRound = 3
 	for _, tests := range sampled([]int{1, testsPerRound, 2 * testsPerRound, 4 * testsPerRound, 8 * testsPerRound}, 2) {

@@ -194,9 +194,10 @@ func addShape(f *fakeCluster, rng *rand.Rand, add func(kind, what string), node 
 	return rounds
 }
 
-// TestPrecision produces the numbers in docs/evidence/accuracy.md:
+// TestPrecision counts the faults that are named with the right kind, node, rail and direction. A report that leaves open whether nodes
+// or paths are slow counts as a miss, and any other report as a false positive. docs/evidence/accuracy.md quotes this run:
 //
-//	go test ./coordinator/pairs -run TestPrecision -v -clusters 1000
+//	go test ./coordinator/pairs -run TestPrecision -v -first 20000 -clusters 1000
 func TestPrecision(t *testing.T) {
 	type score struct{ hit, miss, clusters, false, open, names int }
 	bySize, byKind := map[int]*score{}, map[string]*score{}

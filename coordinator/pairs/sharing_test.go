@@ -173,9 +173,10 @@ func (f *leafFabric) problem(r *Report, ratio float64, want []string) string {
 	return ""
 }
 
-// TestOversubscription produces the numbers in docs/evidence/accuracy.md:
+// TestOversubscription checks the verdicts, groups, ratio and bisection bandwidth of oversubscribed clusters. Without known leaves, many
+// nodes in random order can be grouped wrongly, or become suspects. So 2 of the 72 clusters of this run fail the test:
 //
-//	go test ./coordinator/pairs -run TestOversubscription -v
+//	go test ./coordinator/pairs -run 'TestOversubscription$' -v -first 20000
 func TestOversubscription(t *testing.T) {
 	shapes := []struct{ nodes, rails, perLeaf, maxExtra int }{{6, 1, 3, 30}, {24, 2, 8, 40}, {64, 2, 8, 130}, {512, 8, 32, 150}}
 	if testing.Short() {

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Measures on nodes that are network namespaces of this machine, each behind a
 # link of RATE: shaped.sh BUSBW OUTDIR [RATE] [NODES…]. Needs root. The results
-# are for busbw plan --like … --check (docs/evidence/accuracy.md).
+# are for busbw plan --like … --check, as in proof.sh.
 set -euo pipefail
 busbw=$(realpath "$1") out=$2 rate=${3:-400mbit}
 shift $(($# < 3 ? $# : 3))

@@ -22,7 +22,7 @@ import (
 	"busbw/worker/gpu/gputest"
 )
 
-// TestHardware is make test-gpu: it tests this machine's GPUs, and prints rows for docs/evidence/verified.md.
+// TestHardware is make test-gpu: it tests this machine's GPUs, and prints a table of the results.
 func TestHardware(t *testing.T) {
 	if os.Getenv("BUSBW_GPU") == "" {
 		t.Skip("make test-gpu runs it")

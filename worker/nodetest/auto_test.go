@@ -46,7 +46,8 @@ func (all curves) add(t *testing.T, c modelled, k collective, algorithms []strin
 }
 
 // TestBenchGPUAuto is make bench-gpu-auto. From 64 KiB to 1 GiB, auto is within 10 % of the best algorithm, and no
-// size takes 5 % longer than its double, with auto or a ring or tree.
+// size takes 5 % longer than its double, with auto or a ring or tree. The formulas of auto are fitted to this model, so the
+// test is not independent.
 func TestBenchGPUAuto(t *testing.T) {
 	if !*benchGPU {
 		t.Skip("a benchmark: make bench-gpu-auto runs it")

@@ -16,12 +16,14 @@
 //
 // For the faults whose repair leaves traces or needs a reboot, a test applies the fix and keeps the kernel log and the
 // counters. busbw check must then pass. For three of them, so must the printed re-test and the last acceptance. The log
-// lines follow the drivers' formats, but no real repair was recorded.
+// lines follow the drivers' formats, but no real repair was recorded. How long links train after a boot, and the fabric's
+// state meanwhile, are assumed. So are the readings of a hot GPU or NIC.
 //
 // # Real machines
 //
 // Each file in testdata/machines describes a machine from a public source, with its data ports. TestRealMachines builds it, and compares
-// busbw's choice of ports and its verdicts with the description.
+// busbw's choice of ports and its verdicts with the description. No capture shows a dead port or plane, or Spectrum-X with its virtual
+// functions up.
 //
 // # Small machines
 //

@@ -19,7 +19,7 @@ import (
 )
 
 // TestFaultMatrix breaks one of four nodes, each in a network namespace, during a run. The run must end soon, name
-// that node and keep its results, and the workers must accept the next run. It logs the times of docs/evidence/speed.md
+// that node and keep its results, and the workers must accept the next run. It logs how soon each fault was named
 // (make faults).
 func TestFaultMatrix(t *testing.T) {
 	t.Parallel()

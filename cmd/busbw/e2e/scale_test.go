@@ -18,7 +18,7 @@ import (
 
 // TestManyWorkers has BUSBW_MANY real workers on this machine form a cluster and measure.
 // Then a tenth of them is killed at once: the run must name them all and keep what it had,
-// and the others must take the next run. It prints the line of docs/evidence/speed.md (make scale).
+// and the others must take the next run. It prints how long each step took (make scale).
 func TestManyWorkers(t *testing.T) {
 	n, _ := strconv.Atoi(os.Getenv("BUSBW_MANY"))
 	if n == 0 {

@@ -178,7 +178,9 @@ func (f *fabric) openMPI(t *testing.T, program string, perNode int) map[string]f
 	return seconds
 }
 
-// TestBenchWire is make bench-wire.
+// TestBenchWire is make bench-wire. It prints each result as a share of the best possible one, in which the busiest node sends the
+// algorithm's bytes at iperf3's rate. For auto and Open MPI, these are the fewest bytes of any algorithm.
+// Tree and hierarchical broadcast can miss 90 %: the root has several connections, and the shaper does not share the link equally.
 func TestBenchWire(t *testing.T) {
 	if !*benchWire {
 		t.Skip("a benchmark: make bench-wire runs it")

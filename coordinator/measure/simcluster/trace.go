@@ -17,7 +17,22 @@ type Trace struct {
 	launches    [][]float64
 }
 
-// The noise that is drawn here matches the published measurements in docs/evidence/accuracy.md. Its shapes are assumptions.
+// The noise that is drawn here matches two published data sets of repeated transfers between idle nodes. Its shapes are assumptions.
+//
+//   - github.com/DanieleDeSensi/cloud_noise_data (De Sensi et al., "Noise in the Clouds", 2022): MPI ping-pongs of 16 MiB.
+//   - github.com/DanieleDeSensi/blink, branch sc24 (De Sensi et al., "Exploring GPU-to-GPU Communication", SC24): NCCL on Leonardo.
+//
+// A sample takes 50 ms, or on Leonardo 90 ms or more. Losses are against the median of a series. Quiet and busy are model-labelled.
+//
+//	fabric                                       samples  robust deviation  lose over 5 %  lose over 15 %
+//	quiet InfiniBand: Azure, DEEP-EST, Leonardo   55 614  up to 0.7 %       0              0
+//	quiet Slingshot: Alps                        109 242  up to 0.7 %       10             3
+//	quiet EFA: AWS                                59 450  0.4 to 2.9 %      359            5
+//	busy Aries: Piz Daint                         88 203  0.2 to 18 %       15 %           6 %
+//	busy InfiniBand: Leonardo, across switches     5 000  0.1 to 28 %       31 %           15 %
+//
+// So a loss of 15 %, from which a pair test lags, is far outside the noise of a quiet fabric. No source has 400 Gb/s ports or many
+// flows on ECMP, or shows which paths are disturbed together.
 
 // AddQuietNoise gives all pairs the noise of the least steady quiet fabrics: each launch has its own level, and a few samples dip.
 func (d *Delivery) AddQuietNoise() {
