@@ -141,7 +141,8 @@ func (b *Bundle) Close() error {
 }
 
 // stripedLink stripes each span over all links of a bundle. The split depends only on the span's length, so both
-// ends agree on it.
+// ends agree on it. The stripes are equal, so the slowest port sets the rate. They stay large if NCCL_BUFFSIZE is multiplied by
+// the number of ports.
 type stripedLink struct{ *Bundle }
 
 const (

@@ -198,6 +198,7 @@ func (p *Pair) message(t Test, lane int) C.struct_rv_desc {
 	case SendRecv:
 		d.op = C.RV_WR_SEND
 	}
+	// The CPU copies inline data, so a test in GPU memory sends none. That can raise the latency of its short messages.
 	if t.Latency && t.Verb != Read && t.Size <= p.q.qps[lane].inline && p.target != nil {
 		d.flags = C.RV_F_INLINE
 	}

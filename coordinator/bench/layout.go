@@ -8,7 +8,8 @@ import (
 	"busbw/reports/record"
 )
 
-// startProcesses gives each rank of the NCCL engine a process, unless the request asks for threads.
+// startProcesses gives each rank of the NCCL engine a process, unless the request asks for threads. With both engines in
+// one run, the runner uses the GPUs too, so GPUs in exclusive compute mode need threads.
 func (b *Bench) startProcesses(ctx context.Context) error {
 	alone := launch.Ranks(b.Nodes) == len(b.Nodes) // then each runner is such a process
 	if !b.req.OnNCCL() || b.req.Layout == record.Threads || alone {
