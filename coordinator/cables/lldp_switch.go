@@ -29,7 +29,14 @@ func isSwitchView(all []neighbor) bool {
 }
 
 // ParseSwitchLLDP parses the LLDP neighbors that switches print. A switch is named by the prompt above its output,
-// or else by leaf. Management ports and inter-switch links are ignored.
+// or else by leaf. Management ports and inter-switch links are ignored. It reads the output of these commands:
+//
+//   - Cumulus: lldpctl, net show lldp, nv show interface lldp
+//   - SONiC: show lldp neighbors, show lldp table
+//   - Arista and NX-OS: show lldp neighbors, also with detail
+//   - Junos: show lldp neighbors
+//   - H3C: display lldp neighbor-information list or verbose
+//   - Huawei: display lldp neighbor
 func ParseSwitchLLDP(leaf, text string) (out []Cable) {
 	begin, at := 0, 0
 	for l := range strings.Lines(text) {

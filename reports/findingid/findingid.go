@@ -1,7 +1,8 @@
 // Package findingid lists the id of every finding that busbw reports.
 //
 // Ids appear in JSON, JUnit and Prometheus output, so a released id never changes. To add one, declare its constant,
-// add a row to All, and regenerate the table in docs/reference/findings.md with "go test ./reports/findingid -update".
+// add a row to All and a line to testdata/rules.txt, and regenerate the table in docs/reference/findings.md with
+// "go test ./reports/findingid -update".
 //
 // The constants are untyped because record.Finding.ID is a string.
 //
@@ -209,7 +210,7 @@ func All() []Entry {
 		{RDMAPortRate, Node, Counted, Check, portRate, state,
 			"rate and lanes of a port, against the expected rate, the other ports and the NIC's type"},
 		{RDMAMTU, Setup, Reported, Check, portSetup, setting, "active MTU of a port, and the bandwidth that its headers cost"},
-		{RDMAPKey, Fabric, Reported, Check, portLink, setting, "partition table: a full-member P_Key at index 0"},
+		{RDMAPKey, Fabric, Reported, Check, portLink, setting, "membership of an InfiniBand port in its partition"},
 		{RDMAPKeyIndex, Setup, Reported, Check, noPart, setting, "a test used a different P_Key index than NCCL will"},
 		{RDMAGID, Fabric, Reported, Check, portSetup, setting,
 			"GID table of a RoCE port: the entry in use, its RoCE version, and whether it is routable"},
@@ -333,7 +334,7 @@ func All() []Entry {
 		{PeerUnreachable, Fabric, Circumstantial, Check, noPart, state, "a connection to a peer failed, over a socket or EFA"},
 		{PeerLost, Fabric, Circumstantial, Check, noPart, state, "a peer stopped responding during a job"},
 		{GPUShared, Setup, Reported, Check, noPart, setting, "two ranks use the same GPU"},
-		{RankMemory, Setup, Reported, Check, noPart, setting, "a rank ran out of GPU memory"},
+		{RankMemory, Setup, Reported, Check, noPart, setting, "NCCL or PyTorch reports that a GPU ran out of memory"},
 		{Hang, Fabric, Circumstantial, Check, noPart, state, "a collective timed out"},
 		{TestFailure, Node, Circumstantial, Check, chip, state, "an imported benchmark failed"},
 		{SeparateWorlds, Setup, Reported, Check, noPart, setting,
@@ -347,7 +348,7 @@ func All() []Entry {
 		{NodesEqual, Node, Circumstantial, Check, anyCount, state, "versions and settings that should be equal on all nodes"},
 		{NodesDistinct, Setup, Reported, Check, noPart, setting, "host names and machine ids, which should be unique"},
 		{ClockOffset, Setup, Reported, Check, noPart, setting, "a node's clock, against the coordinator's"},
-		{Settings, Setup, Reported, Check, noPart, setting, "a saved table of trials: the effect of each setting, and trials that are invalid"},
+		{Settings, Setup, Reported, Check, noPart, setting, "a saved table of results with different settings: the effect of each"},
 
 		{Member, Setup, Reported, OtherTest, worker, state, "an expected node is not a member of the cluster"},
 		{Hardware, Node, Counted, Check, anyCount, state, "GPUs, NVLinks and ports of a node, against the profile"},
@@ -361,13 +362,13 @@ func All() []Entry {
 			"pairs are fast alone and slow together: the groups that share an uplink, and its capacity"},
 		{LineRate, Fabric, Measured, OtherTest, traffic, state, "the typical pair against the line rate of its ports, if there is no limit"},
 		{NodeSpeed, Node, Measured, OtherTest, allGPUs, state, "a collective within one node, against the other nodes"},
-		{BlockSpeed, Node, Measured, OtherTest, traffic, state, "a collective within a block of nodes, against the other blocks"},
+		{BlockSpeed, Node, Measured, OtherTest, traffic, state, "a collective within a group of nodes, against the other groups"},
 		{Collective, Busbw, Reported, OtherTest, noPart, state, "a collective could not be measured"},
 		{NCCL, Node, Measured, OtherTest, allPorts, state, "the collectives could not be run on NCCL"},
 		{Data, Node, Reported, OtherTest, chip, state, "validation of a collective's result failed"},
 		{Limit, Node, Measured, OtherTest, traffic, state, "a measurement, against a limit of the profile"},
 		{Soak, Node, Measured, SoakTest, traffic, state, "bandwidth and errors under sustained load"},
-		{GPUCompute, Node, Measured, SoakTest, gpuLoad, state, "compute rate of each GPU in the soak, against its peers and its early rate"},
+		{GPUCompute, Node, Measured, SoakTest, gpuLoad, state, "compute rate of each GPU in the soak, against its model and its early rate"},
 		{GPUCorruption, Node, Reported, SoakTest, gpuLoad, state, "wrong results of each GPU in the soak (silent data corruption)"},
 		{RequiredTest, Setup, Reported, OtherTest, noPart, setting, "a test that a node needs to pass did not run on it"},
 		{Acceptance, Busbw, Reported, Check, noPart, state, "the verdict on a node or on all nodes, in JUnit output"},

@@ -22,43 +22,82 @@ const (
 	rulesFile  = "testdata/rules.txt"
 
 	// tableHeader begins the generated end of the page.
-	tableHeader = "The column \"fault of\" says whose fault a failure is"
-	tableIntro  = tableHeader + ". A node's [status](verdicts.md#taking-nodes-out-of-service) depends on it.\n" +
-		"*Below its peers* means below the median of its type by more than [the test's margin](verdicts.md#what-is-slow), " +
-		"which is {straggler.GPUTransfer*100} % for large transfers in GPU memory.\n\n" +
-		"| id | fault of | meaning | limit | fix |\n|---|---|---|---|---|\n"
+	tableHeader = "A *past event* is"
+	tableIntro  = tableHeader + " a fault that a live node's [kernel log](checks.md#kernel-log) had before the check began.\n" +
+		"Lines that are less than {judge.episodeGap/60} minutes apart count as one event. A live check waits up to " +
+		"{1+check`time.Second, # * time.Second, `+check`* time.Second, # * time.Second`} seconds for ports, NVLinks and GPUs\n" +
+		"that are still starting, and then fails them. Both times are busbw's own choice.\n\n" +
+		"| id | fault of | meaning | threshold | source | fix |\n|---|---|---|---|---|---|\n"
 )
 
 var (
 	placeholder   = regexp.MustCompile(`\{[^}]*\}`)
 	qualifiedName = regexp.MustCompile(`\b[a-z]+\.[A-Za-z]\w*`)
+	quotedCode    = regexp.MustCompile("[a-z]+`[^`]*`")
 	ownNumber     = regexp.MustCompile(`\b\d`)
+
+	sentenceEnd = regexp.MustCompile(`\. |<br>`)
+	failure     = regexp.MustCompile(`(?i)\bfails?\b`)
+	anyNumber   = regexp.MustCompile(`\{|\b(two|three|four|five|ten|twice|half|third|quarter)\b`)
 )
 
-// A rule is what the manual says about an id beside its Entry.
-type rule struct{ limit, fix string }
+// A rule is what the manual says about an id in addition to its Entry.
+type rule struct{ threshold, source, fix string }
 
-// TestChecksDoc checks that the manual has a limit and a fix for every id, and that its numbers are those of the program.
+// lacksSource reports whether a sentence of the threshold fails at a number, and the rule does not say whose number that is.
+func (r rule) lacksSource() bool {
+	return r.source == "" && slices.ContainsFunc(sentenceEnd.Split(r.threshold, -1), func(sentence string) bool {
+		return failure.MatchString(sentence) && anyNumber.MatchString(sentence)
+	})
+}
+
+func TestLacksSource(t *testing.T) {
+	for r, want := range map[rule]bool{
+		{threshold: "Warns from {a.b} °C. Fails above {a.c} °C."}:     true,
+		{threshold: "A NIC fails at half of its rate."}:               true,
+		{threshold: "Fails above {a.c} °C.", source: "DCGM"}:          false,
+		{threshold: "Warns below {a.b} GiB. Fails if a job ran out."}: false,
+	} {
+		if got := r.lacksSource(); got != want {
+			t.Errorf("%+v: got %t, want %t", r, got, want)
+		}
+	}
+}
+
+// TestChecksDoc checks that the manual has a threshold and a fix for every id, that its numbers are those of the program,
+// and that each number that can fail has a source.
 func TestChecksDoc(t *testing.T) {
 	src := parseSource(t, "../..")
 	written, known := readRules(t), src.knownMessages()
 	table := tableIntro
 	for _, e := range All() {
 		w, k := written[e.ID], ruleOf(known[e.ID])
-		limit, fix := cmp.Or(w.limit, k.limit), cmp.Or(w.fix, k.fix)
-		if limit == "" || fix == "" {
-			t.Errorf("%s lacks the limit or the fix of %s", rulesFile, e.ID)
+		threshold, fix := cmp.Or(w.threshold, k.threshold), cmp.Or(w.fix, k.fix)
+		if threshold == "" || fix == "" {
+			t.Errorf("%s lacks the threshold or the fix of %s", rulesFile, e.ID)
+		}
+		if w.lacksSource() {
+			t.Errorf("%s: %s fails at a number, but has no source", rulesFile, e.ID)
 		}
 		delete(written, e.ID)
-		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", e.ID, e.Kind, e.Meaning, limit, fix)
+		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s | %s |\n", e.ID, faultOf(e), e.Meaning, threshold, w.source, fix)
 	}
 	for id := range written {
 		t.Errorf("%s has a line for %s, which is not an id", rulesFile, id)
 	}
+	table = strings.ReplaceAll(table, "{failing Xids}", src.failingXids(t))
 	table = placeholder.ReplaceAllStringFunc(table, func(p string) string { return src.evaluate(t, strings.Trim(p, "{}")) })
 	if !t.Failed() {
 		checkTable(t, table)
 	}
+}
+
+// faultOf returns the cell "fault of". A circumstantial finding never makes a node failed, whatever its kind.
+func faultOf(e Entry) string {
+	if e.Basis == Circumstantial {
+		return "possibly " + string(e.Kind)
+	}
+	return string(e.Kind)
 }
 
 func checkTable(t *testing.T, want string) {
@@ -94,13 +133,13 @@ func readRules(t *testing.T) map[string]rule {
 		}
 		cells := strings.Split(line, "|")
 		id := strings.TrimSpace(cells[0])
-		if _, twice := rules[id]; twice || len(cells) != 3 {
-			t.Fatalf("%s: expected one line with three cells for %s", rulesFile, id)
+		if _, twice := rules[id]; twice || len(cells) != 4 {
+			t.Fatalf("%s: expected one line with four cells for %s", rulesFile, id)
 		}
 		if ownNumber.MatchString(placeholder.ReplaceAllString(cells[1], "")) {
-			t.Errorf("%s: the limit of %s has a number; name the program's constant instead", rulesFile, id)
+			t.Errorf("%s: the threshold of %s has a number; name the program's constant instead", rulesFile, id)
 		}
-		rules[id] = rule{limit: strings.TrimSpace(cells[1]), fix: strings.TrimSpace(cells[2])}
+		rules[id] = rule{threshold: strings.TrimSpace(cells[1]), source: strings.TrimSpace(cells[2]), fix: strings.TrimSpace(cells[3])}
 	}
 	return rules
 }
@@ -108,7 +147,11 @@ func readRules(t *testing.T) map[string]rule {
 // evaluate returns the value of an expression over the program's constants.
 func (s *source) evaluate(t *testing.T, expr string) string {
 	t.Helper()
-	withValues := qualifiedName.ReplaceAllStringFunc(expr, func(qualified string) string {
+	withNumbers := quotedCode.ReplaceAllStringFunc(expr, func(quoted string) string {
+		pkg, code, _ := strings.Cut(strings.TrimSuffix(quoted, "`"), "`")
+		return s.numberIn(t, pkg, code)
+	})
+	withValues := qualifiedName.ReplaceAllStringFunc(withNumbers, func(qualified string) string {
 		pkg, name, _ := strings.Cut(qualified, ".")
 		value := s.constants[pkg][name]
 		if pkg == "straggler" {
@@ -127,6 +170,54 @@ func (s *source) evaluate(t *testing.T, expr string) string {
 	}
 	number, _ := constant.Float64Val(v.Value)
 	return strconv.FormatFloat(number, 'g', 6, 64)
+}
+
+// numberIn returns the number that a package has at the # of some code, which must occur once. In code, … stands for any text.
+func (s *source) numberIn(t *testing.T, pkg, code string) string {
+	t.Helper()
+	pattern := regexp.MustCompile(strings.NewReplacer("#", `([\d.]+)`, "…", `(?s:.*?)`).Replace(regexp.QuoteMeta(code)))
+	var found [][]string
+	for _, file := range s.files {
+		if file.Name.Name != pkg {
+			continue
+		}
+		text, err := os.ReadFile(s.fset.File(file.Pos()).Name())
+		if err != nil {
+			t.Fatal(err)
+		}
+		found = append(found, pattern.FindAllStringSubmatch(string(text), -1)...)
+	}
+	if len(found) != 1 || len(found[0]) != 2 {
+		t.Fatalf("%s: package %s has %q %d times; expected it once, with one #", rulesFile, pkg, code, len(found))
+	}
+	return found[0][1]
+}
+
+// failingXids lists the codes that fail. Their rows in judge.xidClasses begin with the codes and the verdict.
+func (s *source) failingXids(t *testing.T) string {
+	t.Helper()
+	var codes []string
+	for _, file := range s.files {
+		if file.Name.Name != "judge" {
+			continue
+		}
+		for n := range ast.Preorder(file) {
+			row, ok := n.(*ast.CompositeLit)
+			if !ok || len(row.Elts) < 2 || lastName(row.Elts[1]) != "Fail" {
+				continue
+			}
+			if list, ok := row.Elts[0].(*ast.CompositeLit); ok {
+				for _, code := range list.Elts {
+					codes = append(codes, types.ExprString(code))
+				}
+			}
+		}
+	}
+	if len(codes) == 0 {
+		t.Fatal("package judge has no table of Xids")
+	}
+	slices.SortFunc(codes, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
+	return strings.Join(codes, ", ")
 }
 
 // marginOf returns the Margin in the row of a kind of evidence in the thresholds of package straggler, or nil.
@@ -172,7 +263,7 @@ func (s *source) knownMessages() map[string][]rule {
 				continue
 			}
 			id, _ := s.resolve(pkg, row[0])
-			known[id] = append(known[id], rule{limit: strings.ToLower(lastName(row[verdict])), fix: s.text(pkg, row[len(row)-1])})
+			known[id] = append(known[id], rule{threshold: lastName(row[verdict]) + "s.", fix: s.text(pkg, row[len(row)-1])})
 		}
 	}
 	return known
@@ -193,8 +284,8 @@ func ruleOf(messages []rule) (common rule) {
 		if i == 0 {
 			common = m
 		}
-		if m.limit != common.limit {
-			common.limit = ""
+		if m.threshold != common.threshold {
+			common.threshold = ""
 		}
 		if m.fix != common.fix {
 			common.fix = ""

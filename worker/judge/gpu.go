@@ -73,7 +73,7 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 const (
 	maxRemapped      = 512 // rows; above that, DCGM and azurehpc-health-checks fail a GPU
 	slowRemapped     = 10  // rows; above that, a GPU is often slow
-	failRetiredPages = 60  // the driver's limit is 64
+	failRetiredPages = 60  // busbw's own; the driver's limit is 64
 )
 
 // GPUMemory judges ECC, row remapping and retired pages.

@@ -128,7 +128,7 @@ func nvlinkFinding(g record.GPU, from Origin, node string, truncated bool, maxUp
 	return f
 }
 
-// minNVLinkShare accepts both the signaling rate of a link and its effective rate, which is 0.9412 of that.
+// minNVLinkShare accepts both the signaling rate of a link and its effective rate, which is 0.9412 of that. It is busbw's own.
 const minNVLinkShare = 0.93
 
 // slowLinks lists the active links that run below the expected rate: the model's, or else that of the GPU's fastest link.
