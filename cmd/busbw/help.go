@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -66,8 +67,8 @@ func commonFlags(cmd *cobra.Command) []string {
 }
 
 // printHelp prints the first paragraph of a command's description, its examples, its flags from common to rare, and
-// then the other paragraphs.
-func printHelp(cmd *cobra.Command, _ []string) {
+// then the other paragraphs. For -h in args, it stops after the common flags, if the command has any.
+func printHelp(cmd *cobra.Command, args []string) {
 	description := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short))
 	if cmd.IsAdditionalHelpTopicCommand() {
 		fmt.Fprintln(cmd.OutOrStdout(), description)
@@ -91,6 +92,10 @@ func printHelp(cmd *cobra.Command, _ []string) {
 		otherTitle = "Other flags"
 	}
 	add("Common flags", flags.common.FlagUsagesWrapped(helpWidth))
+	if isShort := slices.Contains(args, "-h") && !slices.Contains(args, "--help"); isShort && flags.common.HasFlags() {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s\nRun \"%s --help\" for all flags and details.\n", strings.Join(sections, "\n"), cmd.CommandPath())
+		return
+	}
 	add(otherTitle, flags.other.FlagUsagesWrapped(helpWidth))
 	add("Connection flags", flags.connection.FlagUsagesWrapped(helpWidth))
 	add("More flags of nccl-tests (docs/reference/nccl-tests.md)", flags.rare.FlagUsagesWrapped(helpWidth))

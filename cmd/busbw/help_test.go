@@ -53,6 +53,25 @@ func TestRunHelp(t *testing.T) {
 	}
 }
 
+// -h is the beginning of --help. It is all of it only for a command without common flags.
+func TestShortHelp(t *testing.T) {
+	for _, cmd := range rootCommand().Commands() {
+		if !cmd.IsAvailableCommand() {
+			continue
+		}
+		short, long := helpText(t, cmd.Name(), "-h"), helpText(t, cmd.Name(), "--help")
+		want := long
+		if len(commonFlags(cmd)) > 0 {
+			want, _, _ = strings.Cut(long, "Other flags:\n")
+			want, _, _ = strings.Cut(want, "Connection flags:\n")
+			want += `Run "busbw ` + cmd.Name() + ` --help" for all flags and details.` + "\n"
+		}
+		if short != want {
+			t.Errorf("busbw %s -h prints\n%s\nexpected\n%s", cmd.Name(), short, want)
+		}
+	}
+}
+
 func TestNCCLVariablesTopic(t *testing.T) {
 	words := strings.Join(strings.Fields(helpText(t, "help", "nccl-variables")), " ")
 	for _, s := range ncclenv.All() {
