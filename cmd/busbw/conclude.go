@@ -51,7 +51,7 @@ func writeConclusion(out, errs io.Writer, format string, c *conclusion.Conclusio
 		terminal.Notice(errs, "busbw: "+textfmt.SanitizeText(c.Nodes))
 	}
 	if c.Found {
-		terminal.Notice(errs, "busbw: "+textfmt.SanitizeText(cmp.Or(c.Change, c.Speed)))
+		terminal.Notice(errs, "busbw: "+textfmt.SanitizeText(cmp.Or(c.Change, c.Speed, c.Behind)))
 	}
 	if c.Unjudged != "" {
 		terminal.Notice(errs, "busbw: "+conclusion.UnjudgedLabel+": "+textfmt.SanitizeText(c.Unjudged))

@@ -40,7 +40,7 @@ func runCommand() *cobra.Command {
 func (f *runFlags) newCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run",
-		Short: "Measure collectives and compare them with the hardware limits",
+		Short: "Measure collectives and compare them with the hardware's ceilings",
 		Long:  runDescription(),
 		Example: `  busbw run --profile hgx-h100-ndr                       # is this node normal?
   busbw run --as all_reduce_perf -b 8 -e 8G -f 2         # nccl-tests' table, on this node's GPUs
@@ -56,7 +56,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	f.addCaseFlags(fl)
-	fl.Lookup("algo").Usage = "algorithms (listed below), or auto"
+	fl.Lookup("algo").Usage = "algorithms (--help lists them), or auto"
 	fl.StringSliceVar(&f.engines, "engine", []string{record.NativeEngine},
 		"native: busbw's own schedules; nccl: the NCCL library of each node, in GPU memory; native,nccl: both")
 	fl.StringSliceVar(&f.register, "register", []string{launch.RegisterNone},
@@ -94,7 +94,8 @@ the run's header shows which, and why. On this machine, the nodes are processes 
 --as PROGRAM gives the defaults, the timing and the table of a program of nccl-tests, whose name is
 an operation followed by _perf. Without it, busbw waits after each collective, and shows medians.
 
-If no limit of --profile would apply, its limits choose what the flags leave open.
+With --profile, busbw runs the tests for which the profile has limits, unless your flags already
+select such a test. The flags that you give are kept.
 
 NCCL variables such as NCCL_ALGO and NCCL_IB_HCA apply: see busbw help nccl-variables.
 
@@ -143,6 +144,9 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 	}
 	if f.Request.OnNCCL() && !f.resumesTrial() {
 		f.fitLocalToNCCL(cmd.Context(), cmd.Flags(), &f.placeFlags)
+	}
+	if missing, err := f.missingOnMachine(cmd.Context()); missing != nil || err != nil {
+		return f.show(out, errs, measure.Outcome{Incidents: missing}, err)
 	}
 	if nodes, _, _ := parseLocal(f.local); f.cluster.isLocal() && nodes > 1 {
 		list := listGPUs(cmd.Context())

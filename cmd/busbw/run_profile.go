@@ -50,6 +50,18 @@ func (f *runFlags) freedom(fl *pflag.FlagSet) *measure.Freedom {
 	return free
 }
 
+// missingOnMachine returns the incident of a local run whose profile expects GPUs, if this machine has none. Such a run would fail
+// whatever it measured in host memory, so it ends at once. A resumed run still completes its file.
+func (f *runFlags) missingOnMachine(ctx context.Context) ([]record.Result, error) {
+	expectsGPUs := f.NamedProfile != nil && f.NamedProfile.GPUs != nil
+	if !expectsGPUs || !f.cluster.isLocal() || f.Resume != "" || len(listGPUs(ctx).Devices) > 0 {
+		return nil, nil
+	}
+	machine := f.placeFlags
+	machine.local = "1x1"
+	return measure.MissingAllGPUs(ctx, machine.setup(io.Discard), f.NamedProfile)
+}
+
 // chooseForMachine lets the profile choose at once if it may choose the GPUs of a local run. Otherwise that waits for the nodes.
 func (f *runFlags) chooseForMachine(ctx context.Context) error {
 	if f.Freedom == nil || !f.Freedom.Ranks || f.machineGPUs < 2 {

@@ -59,6 +59,7 @@ func (f *runFlags) forVerdict(got measure.Outcome) verdict.Run {
 	return verdict.Run{
 		Profile:     f.loadedProfile,
 		ShowsMemory: f.memoryReport != 0,
+		NamesGPUs:   f.Request != nil && f.Request.NamesGPUs && f.memory != record.MemoryHost,
 		Trial:       verdict.Trial{GPUs: f.machineGPUs, Nodes: nodes, Ranks: ranks},
 		Sweep:       f.cluster.withLauncher(f.onSameRanks("sweep")),
 		AfterChange: func(r *drift.Report) string { return f.nextAfterChange(r, f.profile.words()) },
@@ -89,6 +90,9 @@ func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, v *verdict.Ve
 	} else {
 		a := conclusion.Attachments{Findings: slices.Concat(measure.MissingGPUFindings(got.Incidents), v.Limits.Findings), Final: &v.Conclusion}
 		err = render.RenderWith(out, f.format, slices.Concat(got.Results, got.Incidents), a)
+	}
+	if errors.Is(err, render.ErrNoPlace) { // nothing was measured, and the conclusion names the missing GPUs
+		err = render.RenderWith(out, f.format, nil, conclusion.Attachments{Final: &v.Conclusion})
 	}
 	if err == nil && isTerminalFormat(f.format) { // the tables list only what does not pass
 		err = writeLimits(out, errs, f.format, v.Limits.Met())

@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -31,6 +32,16 @@ func (l *launcher) missingGPUs(p *profile.Profile, topologies []record.Topology)
 		incidents = append(incidents, l.stamp(r, record.RunVerb))
 	}
 	return incidents
+}
+
+// MissingAllGPUs returns an incident for each node that has no GPU at all, although p expects some. It measures and stores nothing.
+func MissingAllGPUs(ctx context.Context, s Setup, p *profile.Profile) (incidents []record.Result, err error) {
+	err = s.withCluster(ctx, NewID(), func(l *launcher) error {
+		topologies := answered(fetchTopologies(ctx, l.Cluster, l.members))
+		incidents = l.missingGPUs(p, sliceutil.Filter(topologies, func(t record.Topology) bool { return len(t.GPUs) == 0 }))
+		return ctx.Err()
+	})
+	return incidents, err
 }
 
 // storeMissingGPUs adds the incidents that a resumed file does not have yet. A file without results stays empty.

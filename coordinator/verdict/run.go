@@ -22,6 +22,7 @@ import (
 type Run struct {
 	Profile     *profile.Profile // may be nil
 	ShowsMemory bool             // -M 1
+	NamesGPUs   bool             // -g or -t, without --memory host
 	Trial       Trial
 
 	Sweep       string                       // the command that starts a sweep on the same ranks
@@ -64,6 +65,9 @@ func OfRun(got measure.Outcome, run Run, end error) (v Verdict) {
 	addEndOfRun(c, got.Results, end)
 	c.SweepWith(run.Sweep)
 	run.Trial.explain(c, got)
+	if run.NamesGPUs {
+		noteHostMemory(c, got.Results)
+	}
 	if run.ShowsMemory {
 		c.Cost = compare.CostOfRun(got.Results)
 	}
@@ -146,6 +150,17 @@ func addMissingGPUs(c *conclusion.Conclusion, records []record.Result) {
 	}
 	c.Behind, c.Found = finding, true
 	c.Propose(conclusion.StepMissingGPUs, textfmt.SanitizeText(missing[0].Remedy))
+}
+
+// noteHostMemory says so if a run that was asked for GPUs found none. If there were too few, the results have a gap that says it.
+func noteHostMemory(c *conclusion.Conclusion, results []record.Result) {
+	foundNone := func(r record.Result) bool {
+		_, hasGPUs := r.Gaps.Lookup(record.GapGPUs)
+		return !r.InGPU() && !hasGPUs
+	}
+	if len(results) > 0 && sliceutil.All(results, foundNone) {
+		c.AddNote("this run measured host memory, not GPUs: -g asks for GPUs, but busbw found none")
+	}
 }
 
 // noteNativeEngine says so if the speed on GPUs is not NCCL's. If the run has both engines, the speed line names them.
