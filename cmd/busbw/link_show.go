@@ -101,7 +101,7 @@ func (s *linkScreen) row(r record.Result) {
 			head += ", GPU memory"
 		}
 		if r.Limit != nil {
-			head += fmt.Sprintf("; SHARE is of the limit: %s (%s)", r.Ceiling(), r.Limit.How)
+			head += fmt.Sprintf("; SHARE is of the ceiling: %s (%s)", r.Ceiling(), r.Limit.How)
 		}
 		fmt.Fprintln(s.out)
 		terminal.Notice(s.out, head)

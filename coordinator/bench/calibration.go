@@ -139,7 +139,7 @@ func (b *Bench) applyLimits(_ context.Context, nodes []launch.OpenReply) (facts 
 	facts = append(facts, b.setPeerLimit(replies)...)
 	facts = append(facts, b.setWireLimit(nodes, replies)...)
 	if b.mixedSharing {
-		facts = append(facts, "some nodes share a machine and others do not: results are shown without a limit")
+		facts = append(facts, "some nodes share a machine and others do not: results are shown without a ceiling")
 	}
 	b.fabric = fabricOf(b.machine, len(nodes), ranksOn[nodes[0].Machine])
 	return facts, nil
@@ -203,7 +203,7 @@ func (b *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.Lim
 		}
 		switch r := replies[i].MemoryGBps; {
 		case r == nil || !(*r > 0):
-			return []string{fmt.Sprintf("GPU memory bandwidth: not measured on %s, so it is not used as a limit", b.Nodes[i].Host)}
+			return []string{fmt.Sprintf("GPU memory bandwidth: not measured on %s, so it is not used as a ceiling", b.Nodes[i].Host)}
 		case *r < *replies[slowest].MemoryGBps:
 			slowest = i
 		}
@@ -212,7 +212,7 @@ func (b *Bench) setGPUMemoryLimit(nodes []launch.OpenReply, replies []launch.Lim
 	for m, ids := range gpus {
 		least = min(least, len(ids))
 		if nodesOn[m] != nodesOn[nodes[0].Machine] {
-			return []string{"some nodes share a machine and others do not: GPU memory is not used as a limit"}
+			return []string{"some nodes share a machine and others do not: GPU memory is not used as a ceiling"}
 		}
 	}
 	r := replies[slowest]
@@ -230,7 +230,7 @@ func (b *Bench) setPeerLimit(replies []launch.LimitsReply) []string {
 		switch {
 		case r.Peer == nil && where < 0:
 		case r.Peer == nil || i > 0 && where < 0 || !(r.Peer.GBps > 0):
-			return []string{"links between the GPUs of a node: rate unknown on some nodes, so it is not used as a limit"}
+			return []string{"links between the GPUs of a node: rate unknown on some nodes, so it is not used as a ceiling"}
 		case where < 0 || r.Peer.GBps < replies[where].Peer.GBps:
 			where = i
 		}
@@ -265,7 +265,7 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 	for i, n := range nodes {
 		if n.LineGBps == nil {
 			return []string{fmt.Sprintf("NIC line rate: node %s does not know the speed of %q, "+
-				"so results between nodes have no limit", b.Nodes[i].Host, n.Iface)}
+				"so results between nodes have no ceiling", b.Nodes[i].Host, n.Iface)}
 		}
 		if least == 0 || *n.LineGBps < least {
 			least, where = *n.LineGBps, i
@@ -282,7 +282,7 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 // setRDMAWireLimit is setWireLimit for RDMA ports. It counts payload only.
 func (b *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 	if b.machine.Shared > 1 {
-		return []string{"NIC line rate: nodes of one machine share its RDMA ports, so results between nodes have no limit"}
+		return []string{"NIC line rate: nodes of one machine share its RDMA ports, so results between nodes have no ceiling"}
 	}
 	mtu := 0
 	for _, n := range nodes {
@@ -295,7 +295,7 @@ func (b *Bench) setRDMAWireLimit(nodes []launch.OpenReply) []string {
 	used := func(r launch.RDMA) []launch.Rail { return r.Rails }
 	least, how, where := slowestNodeRate(nodes, used, mtu)
 	if least == 0 {
-		return []string{fmt.Sprintf("NIC line rate: node %s does not know the rate of %s, so results between nodes have no limit",
+		return []string{fmt.Sprintf("NIC line rate: node %s does not know the rate of %s, so results between nodes have no ceiling",
 			b.Nodes[where].Host, how)}
 	}
 	b.machine.Wire, b.machine.WireName, b.machine.WireHow = least*float64(len(nodes)), record.LineRateLimit, how

@@ -83,7 +83,7 @@ func TestMemoryOfGPUs(t *testing.T) {
 		{"two nodes of one machine", []launch.OpenReply{node("m", "a"), node("m", "b")}, rates(3000, 3000), 6000, 2, "", []int{0, 1}},
 		{"no room on one", []launch.OpenReply{node("m", "a"), node("n", "b")}, rates(3000, 0), 0, 1, "not measured on b", []int{0, 1}},
 		{"shared and not", []launch.OpenReply{node("m", "a"), node("m", "b"), node("n", "c")},
-			rates(1, 1, 1), 0, 1, "not used as a limit", []int{0, 1, 2}},
+			rates(1, 1, 1), 0, 1, "not used as a ceiling", []int{0, 1, 2}},
 	} {
 		if by := gpuMeasurers(tc.nodes); !slices.Equal(by, tc.by) {
 			t.Errorf("%s: measured by %v, want %v", tc.name, by, tc.by)

@@ -113,9 +113,9 @@ func (g grouping) notes() (notes []string) {
 	switch {
 	case g.smaller != nil:
 		notes = append(notes, "as in nccl-tests, size and busbw are computed for group 0, the largest; "+
-			"groups of different sizes have no common limit or prediction")
+			"groups of different sizes have no common ceiling or prediction")
 	case g.unlike:
-		notes = append(notes, "these groups are spread over their nodes in different ways, so they have no common limit or prediction")
+		notes = append(notes, "these groups are spread over their nodes in different ways, so they have no common ceiling or prediction")
 	}
 	return notes
 }

@@ -197,7 +197,7 @@ func TestRailsLimit(t *testing.T) {
 		t.Errorf("%+v, %q", s.machine, facts)
 	}
 	s.machine = Machine{Shared: 2}
-	if facts := s.setWireLimit(replies, nil); s.machine.Wire != 0 || !strings.Contains(facts[0], "no limit") {
+	if facts := s.setWireLimit(replies, nil); s.machine.Wire != 0 || !strings.Contains(facts[0], "no ceiling") {
 		t.Errorf("nodes of one machine: %+v, %q", s.machine, facts)
 	}
 }

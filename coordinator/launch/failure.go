@@ -123,7 +123,7 @@ func NodeName(nodes []Node, i int) string {
 var activities = map[string]string{
 	KindOpen:      "while opening its data listener",
 	KindRails:     "while opening its RDMA ports",
-	KindLimits:    "while measuring the limits of its machine",
+	KindLimits:    "while measuring the ceilings of its machine",
 	KindDevices:   "while testing its own ports and GPUs",
 	KindProcesses: "while starting a process for each GPU",
 	KindCase:      "while preparing this size",

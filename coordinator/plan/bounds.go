@@ -80,12 +80,12 @@ func (e evidence) beyond(links *ncclmodel.System) string {
 		s.NICs, s.NVLinkGBps = links.NICs, links.NVLinkGBps // fewer ranks may still use all links
 		c := Prediction{Op: p.op, Ranks: p.Ranks, Bytes: RoundSize(p.op, p.Bytes, p.Ranks)}
 		if least := s.LeastTime(p.op, c.Bytes, p.Nodes); p.Seconds < least {
-			return fmt.Sprintf("%s on %s reached %s GB/s, but the limit is %s", p.op,
+			return fmt.Sprintf("%s on %s reached %s GB/s, but the ceiling is %s", p.op,
 				textfmt.Count(p.Nodes, "node"), rateText(c.busbw(p.Seconds)), rateText(c.busbw(least)))
 		}
 	}
 	if got, most := e.pairs.gbps.Low*float64(e.pairs.ports), links.NICGBps*float64(links.NICs); got > most {
-		return fmt.Sprintf("the ports of a node reached %s GB/s, but the limit is %s", rateText(got), rateText(most))
+		return fmt.Sprintf("the ports of a node reached %s GB/s, but the ceiling is %s", rateText(got), rateText(most))
 	}
 	return ""
 }

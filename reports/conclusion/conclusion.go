@@ -19,10 +19,10 @@ type Conclusion struct {
 	Nodes   string         `json:"nodes,omitempty"`  // "result": the verdict and the nodes that failed
 	Data    string         `json:"data,omitempty"`   // "validation": the outcome of the data checks
 	Speed   string         `json:"speed,omitempty"`  // by scope, at the largest size
-	Limit   string         `json:"limit,omitempty"`  // the hardware limit, and the share of it that was reached
+	Limit   string         `json:"limit,omitempty"`  // "ceiling": the hardware's maximum, and the share of it that was reached
 	Behind  string         `json:"behind,omitempty"` // "findings": the straggler or other finding, or that there is none
 	Change  string         `json:"change,omitempty"` // repeated measurements: what got slower, and since when
-	Note    string         `json:"note,omitempty"`   // a caveat that is neither a limit nor a finding
+	Note    string         `json:"note,omitempty"`   // a caveat that is neither a ceiling nor a finding
 	Next    string         `json:"next,omitempty"`   // a command or a manual step; see Propose
 	Status  string         `json:"status,omitempty"` // checks: what a scheduler should do with the nodes
 	Title   string         `json:"-"`                // the main result, which heads a page if nothing failed
@@ -160,7 +160,7 @@ const (
 	FasterLabel     = "faster"
 	AdviceLabel     = "advice"
 	CostLabel       = "cost"
-	LimitLabel      = "limit"
+	CeilingLabel    = "ceiling"
 	FindingsLabel   = "findings"
 	ChangeLabel     = "change"
 	UnjudgedLabel   = "not judged"
@@ -185,7 +185,7 @@ func (c *Conclusion) Rows() [][2]string {
 	add(SpeedLabel, c.Speed)
 	add(FasterLabel, c.Faster)
 	add(CostLabel, c.Cost)
-	add(LimitLabel, c.Limit)
+	add(CeilingLabel, c.Limit)
 	add(ExpectedLabel, c.Expected)
 	add(PathLabel, c.Path)
 	if c.Nodes != failPrefix+c.Behind {

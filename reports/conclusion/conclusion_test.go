@@ -173,7 +173,7 @@ func TestFirstStep(t *testing.T) {
 
 func TestEachFieldHasItsRow(t *testing.T) {
 	c := Conclusion{Nodes: "1", Status: "2", Data: "3", Speed: "4", Limit: "5", Behind: "6", Change: "7", Note: "8", Next: "9", Title: "10"}
-	want := [][2]string{{ResultLabel, "1"}, {StatusLabel, "2"}, {ValidationLabel, "3"}, {SpeedLabel, "4"}, {LimitLabel, "5"},
+	want := [][2]string{{ResultLabel, "1"}, {StatusLabel, "2"}, {ValidationLabel, "3"}, {SpeedLabel, "4"}, {CeilingLabel, "5"},
 		{FindingsLabel, "6"}, {ChangeLabel, "7"}, {NoteLabel, "8"}, {NextLabel, "9"}}
 	if got := c.Rows(); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)

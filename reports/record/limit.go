@@ -157,11 +157,11 @@ func (m *Measurement) ExceedsRatedLimit() bool { return m.limitRemark().Kind == 
 func (m *Measurement) limitRemark() Remark {
 	if l := m.Limit; l != nil && m.ReliableLimit() == nil {
 		bus, _ := m.Busbw()
-		why := "the machine was busy while the limit was measured"
+		why := "the machine was busy while the ceiling was measured"
 		if l.Name == MemoryLimit {
 			why = "this size stays in caches, or " + why
 		}
-		return Remark{RemarkUnreliableLimit, fmt.Sprintf("limit unreliable: busbw is %.1f times the measured %s (%s GB/s); %s",
+		return Remark{RemarkUnreliableLimit, fmt.Sprintf("ceiling unreliable: busbw is %.1f times the measured %s (%s GB/s); %s",
 			bus/l.GBps, l.Name, textfmt.PreciseRate(l.GBps), why)}
 	}
 	share, ok := m.Share()
@@ -171,7 +171,7 @@ func (m *Measurement) limitRemark() Remark {
 	if allowed, why := m.AllowanceOverLimit(); share <= allowed {
 		return Remark{RemarkNote, "above the link rate, which is possible: " + why}
 	}
-	return Remark{RemarkAboveRatedLimit, "above the rated limit"} // a measured limit would be unreliable
+	return Remark{RemarkAboveRatedLimit, "above the rated ceiling"} // a measured limit would be unreliable
 }
 
 // AboveWire returns the factor by which a correct busbw may exceed the link rate, and the reason. busbw is defined

@@ -62,10 +62,10 @@ func TestAboveWireInReports(t *testing.T) {
 	if got := remarks(480, "nvls"); !strings.Contains(got, "above the link rate, which is possible") {
 		t.Error(got)
 	}
-	if got := remarks(480, "ring"); !strings.Contains(got, "above the rated limit") || strings.Contains(got, "possible") {
+	if got := remarks(480, "ring"); !strings.Contains(got, "above the rated ceiling") || strings.Contains(got, "possible") {
 		t.Error(got)
 	}
-	if got := remarks(720, "nvls"); !strings.Contains(got, "above the rated limit") {
+	if got := remarks(720, "nvls"); !strings.Contains(got, "above the rated ceiling") {
 		t.Error(got)
 	}
 	if got := remarks(400, "nvls"); got != "" {

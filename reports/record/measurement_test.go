@@ -144,7 +144,7 @@ func TestShare(t *testing.T) {
 	for limit, want := range map[float64]bool{0.9: true, 0.99: false} {
 		r.Limit.GBps = limit
 		m = record.MergeLaunches([]record.Result{r})
-		if got := strings.Contains(strings.Join(m.Remarks(), ""), "limit unreliable"); got != want {
+		if got := strings.Contains(strings.Join(m.Remarks(), ""), "ceiling unreliable"); got != want {
 			t.Errorf("1 GB/s of %g: unreliable: %v", limit, got)
 		}
 	}

@@ -23,7 +23,7 @@ func detailLegend(measurements []record.Measurement) string {
 		lines = append(lines, intervalLegend(rangeHeading)+".")
 	}
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.Limit != nil }) {
-		lines = append(lines, "SHARE: busbw / limit"+ceilingLegend(measurements)+".")
+		lines = append(lines, "LIMIT: the hardware's ceiling. SHARE: busbw / ceiling"+ceilingLegend(measurements)+".")
 	}
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return hasStaged(&m) }) {
 		lines = append(lines, "STAGED: "+stagedMeaning+".")

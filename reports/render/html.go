@@ -227,7 +227,7 @@ func acceptanceRows(rows [][2]string, a *conclusion.Attachments) [][2]string {
 	if worst == nil || worst.Details.Health == nil {
 		return rows
 	}
-	return slices.DeleteFunc(rows, func(r [2]string) bool { return r[0] == conclusion.SpeedLabel || r[0] == conclusion.LimitLabel })
+	return slices.DeleteFunc(rows, func(r [2]string) bool { return r[0] == conclusion.SpeedLabel || r[0] == conclusion.CeilingLabel })
 }
 
 // headline returns the first of a conclusion's rows and the remaining ones.

@@ -105,7 +105,7 @@ func newCurvePoint(m *record.Measurement, algorithm string) (p curvePoint, ok bo
 		p.Text += " ± " + c.interval
 	}
 	if c.share != textfmt.None {
-		p.Text += ", " + c.share + " of the hardware limit"
+		p.Text += ", " + c.share + " of the ceiling"
 	}
 	p.Unsure = m.Unsettled() || m.Skewed()
 	if p.Unsure {

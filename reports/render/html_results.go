@@ -173,7 +173,7 @@ func newPageFinding(m *record.Measurement, remark record.Remark) pageFinding {
 	case record.RemarkAboveRatedLimit:
 		f.Class, f.Remedy = "warn", "The link cannot carry this much. Check the data and the byte counts."
 	case record.RemarkUnreliableLimit:
-		f.Remedy = "No share of the limit is shown. Measure on an idle machine."
+		f.Remedy = "No share of the ceiling is shown. Measure on an idle machine."
 	case record.RemarkFewSamples:
 		f.Remedy = "Take more samples with -n, --time or --launches."
 	default:
@@ -215,7 +215,7 @@ func (s *resultTable) page(varying []string, samples map[string][]float64) pageG
 			g.Kinds = append(g.Kinds, strings.TrimPrefix(textfmt.SanitizeCell(scope)+": "+text, ": "))
 		}
 	}
-	g.Curves = "Median with its 95% confidence interval. The dashed line is the limit."
+	g.Curves = "Median with its 95% confidence interval. The dashed line is the hardware's ceiling."
 	if times := s.timing(); times != record.NativeTiming {
 		g.Curves = "Time: " + times + "."
 	}
@@ -318,7 +318,7 @@ func (s *resultTable) comparisonTable() *pageTable {
 	if !s.isComparison() {
 		return nil
 	}
-	t := &pageTable{Name: "Scopes compared", Caption: "Algorithm, time, busbw in GB/s and share of the hardware limit",
+	t := &pageTable{Name: "Scopes compared", Caption: "Algorithm, time, busbw in GB/s and share of the hardware's ceiling",
 		Heads: []string{"Size"}}
 	all := s.byAlgorithm()
 	if len(all) > 1 {

@@ -13,7 +13,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// writePlanner writes a row for each cell of the grids, next to its limit.
+// writePlanner writes a row for each cell of the grids, next to its ceiling.
 func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
 	heads := []string{"SIZE", "NODES", "RANKS", "SCOPE", "ALGORITHM", "TIME", "95% CI", "ALGBW GB/s", "BUSBW GB/s",
 		"LIMIT GB/s", "SHARE", "LIMITED BY"}
@@ -39,7 +39,7 @@ func writePlanner(b *bytes.Buffer, results []record.Result, _ terminal.Terminal)
 		}
 		b.WriteByte('\n')
 	}
-	b.WriteString("GB: 1e9 bytes. RANKS: per group. SHARE: busbw / limit.\n")
+	b.WriteString("GB: 1e9 bytes. RANKS: per group. LIMIT: the hardware's ceiling. SHARE: busbw / ceiling.\n")
 	all := sliceutil.Pointers(results)
 	if slices.ContainsFunc(all, func(r *record.Result) bool { return r.Scope == record.CrossScope }) {
 		b.WriteString("In scope cross, bandwidths are per rank.\n")

@@ -466,7 +466,7 @@ func TestNCCLAboveWire(t *testing.T) {
 			r.Seconds = append(r.Seconds, float64(r.Bytes)*bus/c.busbw/1e9)
 		}
 		m := record.Measurements([]record.Result{r})[0]
-		if said := strings.Join(m.Remarks(), "; "); strings.Contains(said, "above the rated limit") != c.wrong || strings.Contains(said, "which is possible") == c.wrong {
+		if said := strings.Join(m.Remarks(), "; "); strings.Contains(said, "above the rated ceiling") != c.wrong || strings.Contains(said, "which is possible") == c.wrong {
 			t.Errorf("%q, %g of %g GB/s: %s", c.told, c.busbw, c.limit, said)
 		}
 		if (junitCaseOf(&m).Failure != nil) != c.wrong {

@@ -143,9 +143,9 @@ func describeGroups(m *record.Measurement) string {
 	switch {
 	case m.Limit == nil:
 	case m.LineRate().GBps > 0:
-		w += fmt.Sprintf("; limit: %s; from %s", m.LimitText(), textfmt.SanitizeText(m.Limit.How))
+		w += fmt.Sprintf("; ceiling: %s; from %s", m.LimitText(), textfmt.SanitizeText(m.Limit.How))
 	default:
-		w += fmt.Sprintf("; limit %s GB/s: %s (%s)", textfmt.Rate(m.Limit.GBps), m.Limit.Label(), textfmt.SanitizeText(m.Limit.How))
+		w += fmt.Sprintf("; ceiling %s GB/s: %s (%s)", textfmt.Rate(m.Limit.GBps), m.Limit.Label(), textfmt.SanitizeText(m.Limit.How))
 	}
 	return w
 }

@@ -89,9 +89,9 @@ func tableLegend(measurements []record.Measurement, hasRatio bool, intervals []s
 	}
 	text += " BUSBW: GB/s."
 	if some(func(m *record.Measurement) bool { return m.Limit != nil }) {
-		text += " SHARE: busbw / limit" + ceilingLegend(measurements)
+		text += " SHARE: busbw / ceiling" + ceilingLegend(measurements)
 		if some(func(m *record.Measurement) bool { return m.Limit != nil && m.ReliableLimit() == nil }) {
-			text += " (" + textfmt.None + " where busbw is far above a measured limit, as for sizes that stay in caches)"
+			text += " (" + textfmt.None + " where BUSBW is far above a measured ceiling, as for sizes that stay in caches)"
 		}
 		text += "."
 	}

@@ -279,13 +279,13 @@ func TestScopeLinesNameLinksAndLimits(t *testing.T) {
 		want    []string
 	}{
 		{"native", recordtest.HGXH100(2).Run(record.NativeEngine), []string{
-			"intra 8 ranks per node over NVLink; limit: NVLink, 450.0 GB/s per rank",
-			"cross 8 groups of 2 ranks over GPUDirect RDMA; limit: NIC line rate, 49.68 GB/s per rank",
-			"global 16 ranks over NVLink + GPUDirect RDMA; limit: NIC line rate, 397.4 GB/s per node, and NVLink + network, 499.7 GB/s",
+			"intra 8 ranks per node over NVLink; ceiling: NVLink, 450.0 GB/s per rank",
+			"cross 8 groups of 2 ranks over GPUDirect RDMA; ceiling: NIC line rate, 49.68 GB/s per rank",
+			"global 16 ranks over NVLink + GPUDirect RDMA; ceiling: NIC line rate, 397.4 GB/s per node, and NVLink + network, 499.7 GB/s",
 		}},
 		{"both engines", recordtest.NVL72().Run(record.NativeEngine, record.NCCLEngine), []string{
-			"intra 4 ranks per node over NVLink; limit",
-			"cross native: 4 groups of 18 ranks over GPUDirect RDMA; limit",
+			"intra 4 ranks per node over NVLink; ceiling",
+			"cross native: 4 groups of 18 ranks over GPUDirect RDMA; ceiling",
 			"cross nccl: 4 groups of 18 ranks over multi-node NVLink global",
 		}},
 		{"NCCL", recordtest.HGXH100(2).Run(record.NCCLEngine), []string{"16 ranks over NVLink + NET/IB;"}},
@@ -293,7 +293,7 @@ func TestScopeLinesNameLinksAndLimits(t *testing.T) {
 			"8 ranks per node over GPU peer access",
 		}},
 		{"no peer access", recordtest.Modify(recordtest.InScope(recordtest.HGXH100(2).Run(record.NativeEngine), record.IntraScope), noPeerAccess), []string{
-			"8 ranks per node over host memory (100 % staged through host memory); limit: PCIe",
+			"8 ranks per node over host memory (100 % staged through host memory); ceiling: PCIe",
 		}},
 	} {
 		expectText(t, c.name, flatten(render(t, fmtutil.TableFormat, c.results)), c.want, nil)
@@ -329,7 +329,7 @@ func TestGPUDirectOnlyIfNothingWasStaged(t *testing.T) {
 		for i := range results {
 			results[i].Link, results[i].Staged = c.link, c.staged[i]
 		}
-		expectText(t, c.name, flatten(render(t, fmtutil.TableFormat, results)), []string{"over " + c.want + "; limit"}, nil)
+		expectText(t, c.name, flatten(render(t, fmtutil.TableFormat, results)), []string{"over " + c.want + "; ceiling"}, nil)
 	}
 }
 
@@ -446,7 +446,7 @@ func TestLegendExplainsAMissingShare(t *testing.T) {
 	for limit, explained := range map[float64]bool{0.1: true, 10: false} {
 		r.Limit = &record.Limit{Name: record.MemoryLimit, GBps: limit}
 		text := string(render(t, "table", []record.Result{r}))
-		if strings.Contains(text, "far above a measured limit") != explained {
+		if strings.Contains(text, "far above a measured ceiling") != explained {
 			t.Errorf("limit of %g GB/s: expected an explanation: %t\n%s", limit, explained, text)
 		}
 	}

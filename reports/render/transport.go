@@ -187,7 +187,7 @@ func scopeLine(m *record.Measurement, transport string) string {
 		text += " over " + transport
 	}
 	if m.Limit != nil {
-		text += "; limit: " + m.LimitText()
+		text += "; ceiling: " + m.LimitText()
 	}
 	return text
 }

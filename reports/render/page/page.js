@@ -27,7 +27,7 @@
   }, more);
 
   // The legend may wrap, so the chart begins below its last line.
-  const names = (series) => [...new Set(series.map((s) => s.name))].filter((n) => !n.endsWith(' limit')); // the caption explains the limits
+  const names = (series) => [...new Set(series.map((s) => s.name))].filter((n) => !n.endsWith(' ceiling')); // the caption explains the ceilings
   const legend = (at, series) => ({ type: 'plain', top: 0, left: 0, itemGap: 12, textStyle: { color: css('ink'), fontSize: 12 }, data: names(series) });
   const legendHeight = (at, series) => {
     let lines = 1, x = 0;
@@ -81,7 +81,7 @@
     });
   }
 
-  // sizes returns the chart of busbw or time against size, with intervals and limits.
+  // sizes returns the chart of busbw or time against size, with intervals and ceilings.
   function sizes(at, data, y) {
     const bus = y === 'bus', used = {}, series = [];
     const seen = data.series.flatMap((c) => c.points.map((p) => p.bytes)).filter((n) => n > 0);
@@ -100,7 +100,7 @@
         renderItem: whisker(style.color),
       });
       if (bus && c.limits?.length && n === 0) {
-        series.push({ name: c.scope + ' limit', type: 'line', showSymbol: false, lineStyle: { color: style.color, type: 'dashed', width: 1, opacity: 0.8 }, itemStyle: { color: style.color }, data: c.limits.filter((l) => l[0] > 0), tooltip: { show: false } });
+        series.push({ name: c.scope + ' ceiling', type: 'line', showSymbol: false, lineStyle: { color: style.color, type: 'dashed', width: 1, opacity: 0.8 }, itemStyle: { color: style.color }, data: c.limits.filter((l) => l[0] > 0), tooltip: { show: false } });
       }
     }
     return Object.assign(base(), {
