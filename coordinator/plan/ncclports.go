@@ -4,6 +4,9 @@ import "busbw/coordinator/plan/ncclmodel"
 
 // Measurements can be faster than the model, as when NVLink and the NICs overlap perfectly. A fit must not explain that by
 // a network that is faster than its ports, because on more nodes the network alone decides.
+//
+// On few nodes, a busbw above the ports' rate can be real. Eight nodes of 8 GPUs with 200 GB/s of ports each can reach 225 GB/s in
+// all_reduce, and 394 GB/s with SHARP.
 
 // needsSHARP reports whether the points are too fast for the links of c, unless its switches reduce.
 func (f *ncclFit) needsSHARP(c *Cluster) bool {
