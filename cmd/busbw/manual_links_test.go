@@ -83,13 +83,13 @@ func TestManualKeepsReleasedLinks(t *testing.T) {
 	}
 }
 
-// The README and the index of the reference together lead to every page.
+// The README leads to every page.
 func TestManualIndex(t *testing.T) {
 	readme := filepath.Join(top, "README.md")
-	listed := slices.Concat([]string{readme}, linksOf(t, readme), linksOf(t, filepath.Join(top, "docs", "reference", "README.md")))
+	listed := append(linksOf(t, readme), readme)
 	for _, name := range pages(t) {
 		if !slices.Contains(listed, name) {
-			t.Errorf("no index has a link to %s", name)
+			t.Errorf("the README has no link to %s", name)
 		}
 	}
 }

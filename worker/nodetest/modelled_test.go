@@ -292,7 +292,7 @@ func TestBenchGPU(t *testing.T) {
 	t.Run("run", printRun)
 }
 
-// printRun prints the report of a run on two nodes, which README.md and docs/guide/measure.md quote.
+// printRun prints the report of a run on two nodes, which docs/guide/measure.md quotes.
 func printRun(t *testing.T) {
 	args := strings.Fields("run --op all_reduce,broadcast --sizes 256M,1G -c 0 -w 4 -n 10")
 	code, out, errs := outside(t, t.TempDir(), append(args, startModelled(t, 2).join...)...)
