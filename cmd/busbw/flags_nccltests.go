@@ -75,7 +75,7 @@ func (f *caseFlags) ncclTestsTable() []ncclTestsFlag {
 		{"T", "timeout", "", &f.timeout, nil, common,
 			"timeout for a batch of iterations, and for NCCL's setup and validation: 60 (seconds) or 2m (0: from the expected time)"},
 		{"g", "ngpus", "", &f.gpus, from(1, cluster.MaxRanks), rare,
-			"GPUs per node, in one process with a thread for each, like -t of nccl-tests; -g 1 is the same as no -g"},
+			"GPUs per node, in one process with a thread for each, like -t of nccl-tests; -g 1 still uses all GPUs"},
 		{"t", "nthreads", "", &f.threads, from(1, cluster.MaxRanks), rare, "multiplies -g"},
 		{"N", "run_cycles", "", &f.cycles, from(0, maxLaunches), rare, "launches, each printed; 0: until Ctrl-C"},
 		{"a", "average", "", &f.average, from(0, 3), rare, "mean time of 0: rank 0; 1: all; 2: min; 3: max"},
