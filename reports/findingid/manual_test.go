@@ -26,7 +26,7 @@ const (
 	tableIntro  = tableHeader + " a fault that a live node's [kernel log](checks.md#kernel-log) had before the check began.\n" +
 		"Lines that are less than {judge.episodeGap/60} minutes apart count as one event. A live check waits up to " +
 		"{1+check`time.Second, # * time.Second, `+check`* time.Second, # * time.Second`} seconds for ports, NVLinks and GPUs\n" +
-		"that are still starting, and then fails them. Both times are busbw's own choice.\n\n" +
+		"that are still starting, and then fails them. These two durations are busbw's own choice.\n\n" +
 		"| id | fault of | meaning | threshold | source | fix |\n|---|---|---|---|---|---|\n"
 )
 
