@@ -66,7 +66,7 @@ func (f *runFlags) newCommand() *cobra.Command {
 		"repeat for this long (for example 24h) and report what slowed down, when, and what changed with it")
 	keepFormerName(fl, "repeat", "soak")
 	f.addNodeFlags(cmd, trialShape)
-	fl.Lookup("local").Usage += localOnNCCL + ", as it is on two or three GPUs"
+	fl.Lookup("local").Usage += localOnNCCL + ". On two or three GPUs, that is the default of both engines"
 	f.addWaitFlags(fl)
 	f.allowNodeList(fl)
 	formatFlag(fl, &f.format, render.Formats())
