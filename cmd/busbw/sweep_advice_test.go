@@ -18,6 +18,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/goldentest"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 )
@@ -122,28 +123,7 @@ func textOfFile(t *testing.T, path string) string {
 	return string(text)
 }
 
-// tableOfTheGuide is the first part of the screen of the guide's sweep. The guide shows the rest.
-const tableOfTheGuide = `NCCL 2.26.2 on 16 nodes; measured groups: 16 nodes, 128 ranks
-
-all_reduce float sum, out of place, scope global
- SIZES   BASELINE BEST OTHER SETTING BUSBW  CHANGE VERDICT
-──────────────────────────────────────────────────────────
- 1 MiB      30.13 NCCL_ALGO=Tree     30.07  -0.2 % ~
- 2 MiB      53.24 NCCL_ALGO=Tree     53.13  -0.2 % ~
- 4 MiB      86.36 NCCL_ALGO=Tree     86.17  -0.2 % ~
- 8 MiB      125.3 NCCL_ALGO=Tree     125.1  -0.2 % ~
- 16 MiB     161.9 NCCL_ALGO=Tree     161.5  -0.2 % ~
- 32 MiB     189.5 NCCL_ALGO=NVLSTree 210.6 +11.2 % faster
- 64 MiB     207.1 NCCL_ALGO=NVLSTree 250.2 +20.8 % faster
- 128 MiB    204.1 NCCL_ALGO=NVLSTree 276.1 +35.3 % faster
- 256 MiB    264.9 NCCL_ALGO=NVLSTree 291.1  +9.9 % faster
- 512 MiB    311.3 NCCL_ALGO=Ring     310.7  -0.2 % ~
- 1 GiB      341.2 NCCL_ALGO=Ring     340.5  -0.2 % ~
-busbw in GB/s. ~: no significant difference. All settings: --format md or html.
-
-`
-
-// With -samples, it renews the guide's screen and the sample page.
+// The guide shows the screen without its first table, which a golden file holds. -samples renews both, and the sample page.
 func TestSweepOfTheGuide(t *testing.T) {
 	if testing.Short() {
 		t.Skip("two sweeps of 16 nodes")
@@ -183,10 +163,17 @@ func TestSweepOfTheGuide(t *testing.T) {
 		})
 	}
 	keepPage(t, "sweep", simulatedNote, page, "<h1>use the tuner file", "<td>16 nodes, 128 ranks</td>", "2.26.2", "ranks hang", "chart sizes")
-	ending, hasTable := strings.CutPrefix(regexp.MustCompile(` +\n`).ReplaceAllString(screen, "\n"), tableOfTheGuide)
-	if !hasTable {
-		t.Fatalf("expected the screen to begin with\n%s\nThe screen is\n%s", tableOfTheGuide, screen)
+	trimmed := regexp.MustCompile(` +\n`).ReplaceAllString(screen, "\n")
+	parts := regexp.MustCompile(`(?s)^(.*?\nbusbw in GB/s.*?\n)\n(.*)`).FindStringSubmatch(trimmed)
+	if parts == nil {
+		t.Fatalf("expected a table with a legend in\n%s", screen)
 	}
+	table, ending := parts[1], parts[2]
+	golden := filepath.Join("testdata", "sweep_table.txt")
+	if *samples {
+		clitest.WriteFile(t, golden, strings.TrimRight(table, "\n"))
+	}
+	goldentest.Check(t, golden, []byte(table))
 	sample := "```text\n" + ending + "```"
 	if *samples {
 		renewed := regexp.MustCompile("(?s)```text\n.*?```").ReplaceAllLiteralString(guide, sample)

@@ -33,7 +33,8 @@ type study struct {
 	ignoresChannels        bool // more channels only mean more pieces, whereas a ring or chain also sends both ways
 }
 
-// Simulating cheapSteps takes some hundredths of a second, and maxSteps some seconds.
+// Simulating cheapSteps takes some hundredths of a second, and maxSteps some seconds. On a 2 GHz core, one operation on 100 000 GPUs
+// was measured at up to 1.9 s and 490 MB (busbw plan --engine native --sizes 1G). Broadcast on two NVL72 racks needs up to 1 GB.
 const (
 	cheapSteps = 300_000
 	maxSteps   = 40_000_000

@@ -7,7 +7,8 @@ import (
 	"busbw/collectives"
 )
 
-// Choose returns the algorithm and protocol that NCCL picks without a tuner plugin or variables.
+// Choose returns the algorithm and protocol that NCCL picks without a tuner plugin or variables. Its constants were compared with
+// the tables of the real NCCL 2.32.3 only for A100 and H100 nodes: not for Blackwell, NVLink racks, SHARP or RCCL. PAT follows 2.30.
 func (s *System) Choose(op collectives.Op, bytes int64, nodes int) Choice {
 	j := s.job(nodes)
 	return j.choose(op, j.candidates(op), bytes).Choice

@@ -131,6 +131,7 @@ const (
 )
 
 // Group is one of the groups that a job's ranks form. All run at once, so each has its ranks' share of the links.
+// Predictions for groups have not been checked against published results.
 type Group struct {
 	Ranks, Domains int
 	Fewest         int     // ranks in one of its domains

@@ -2,6 +2,8 @@
 
 // An NCCL tuner plugin that applies the lines of NCCL_TUNER_CONFIG_FILE and changes nothing else (docs/reference/sweep.md). It
 // runs inside training jobs, so it never fails: without a usable file, NCCL keeps its own choices.
+// It needs only the C library, so that it can be mounted into a container. Loading it replaces the tuner of a network plugin, and
+// disables the choice that NCCL_CTA_POLICY_EFFICIENCY makes.
 #define _GNU_SOURCE
 #include "api.h"
 
