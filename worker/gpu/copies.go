@@ -57,7 +57,7 @@ func (g *Device) PeerTimes(peer *Device, n int64, d time.Duration) (out []float6
 }
 
 // NVLinkClass returns a name that is equal for NVLink paths that the driver ranks alike, or "" for a path over
-// PCIe. Native atomics identify NVLink.
+// PCIe. It assumes that native atomics identify NVLink, which has not been checked on real GPUs.
 func (g *Device) NVLinkClass(peer *Device) string {
 	var atomics, rank C.int
 	if C.gpu_peer_attribute(&atomics, C.CU_P2P_NATIVE_ATOMIC_SUPPORTED, g.dev, peer.dev) != 0 || atomics == 0 ||

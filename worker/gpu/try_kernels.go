@@ -21,6 +21,7 @@ type passForm struct {
 	offset                          int // of the operands from a multiple of 16 bytes
 }
 
+// passForms lists the forms that the selftest tries. A kernel's new loop needs an entry here.
 func passForms() []passForm {
 	return []passForm{
 		{name: "two sources", segments: 1, sources: 2, destinations: 2},

@@ -48,6 +48,7 @@ func expectValues(t *testing.T, want string, values ...any) {
 var seats = make(chan struct{}, 4)
 
 // onFakeBy is gputest.OnFakeBy. With -short, which has no tight time limits, the subprocesses of several tests run in parallel.
+// It then calls t.Parallel, so its callers must not use t.Setenv or t.Chdir in the parent process.
 func onFakeBy(t *testing.T, cmd *exec.Cmd, env ...string) bool {
 	t.Helper()
 	isShort := flag.Lookup("test.short").Value.String() == "true" // with testing.Short, .ci/longtests would list every caller
