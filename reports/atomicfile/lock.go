@@ -15,7 +15,8 @@ var ErrLocked = errors.New("another command is writing it")
 // Lock opens a file for reading and appending, and locks it until it is closed with Unlock or the process ends.
 // flag adds flags of os.OpenFile. If another has the lock, the error matches ErrLocked.
 //
-// On a file system without locks, such as Lustre with noflock, the file is opened all the same.
+// On a file system without locks, such as Lustre with noflock, the file is opened all the same. With NFS's nolock and Lustre's
+// localflock, a lock keeps out only the commands of the same machine.
 func Lock(name string, flag int) (*os.File, error) {
 	return openLocked(name, os.O_RDWR|os.O_APPEND|flag, unix.F_WRLCK)
 }

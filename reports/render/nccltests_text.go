@@ -21,6 +21,8 @@ import (
 //
 // N/A marks a placement that was not measured, and the #wrong of an unchecked size. A single rank and wrong data
 // get the numbers that nccl-tests prints for them; with wrong data, the footer has FAILED.
+//
+// minBytes and maxBytes are the sizes that were measured, so in an unfinished run maxBytes is the largest size reached.
 
 // WriteNCCLTests writes the format "nccl": one block of text for each test.
 func WriteNCCLTests(w io.Writer, results []record.Result, o NCCLTestsOptions) error {
