@@ -56,7 +56,7 @@ func (c *clusterFlags) add(cmd *cobra.Command) {
 	fl.StringVar(&c.advertise, "advertise", "", "IP address at which other members reach this machine (default: automatic)")
 	fl.StringVar(&c.iface, "iface", "", "network interfaces for the data: prefixes, =exact, ^exclude (default $NCCL_SOCKET_IFNAME)")
 	fl.StringVar(&c.dataPorts, "data-ports", "",
-		"FROM-TO: port range for all listeners except gossip, for firewalls (default: any free ports)")
+		"FROM-TO: for firewalls, the range for all listeners without a fixed port, except NCCL's (default: any free ports)")
 	fl.StringVar(&c.config, "config", "", "configuration file (default $BUSBW_CONFIG, else "+configPath+" if it exists; \"\": none)")
 	fl.StringVar(&c.bind, "bind", "", "IP:PORT or :PORT to listen on for gossip (default: every address; busbw run: any port)")
 	if c.command != "worker" {

@@ -38,7 +38,8 @@ type sshFlags struct {
 	failures ssh.Failures    // of the selected hosts
 }
 
-// sshProgramFlags returns the flags that name a program to run.
+// sshProgramFlags returns the flags that name a program to run. sweep --resume asks for them again, so that it never runs a program
+// that a stored file names.
 func sshProgramFlags() []string { return []string{"ssh-command", "ssh-program"} }
 
 func (s *sshFlags) add(fl *pflag.FlagSet) {
