@@ -26,16 +26,24 @@ type knownDip struct {
 	source   string
 }
 
+// The limits of a unidirectional copy between two of eight GPUs, from Azure's node health checks.
+const (
+	minSmallA100GBps = 235 // with 40 GB of memory
+	minA100GBps      = 238
+	minH100GBps      = 335
+	minH200GBps      = 335
+)
+
 // platforms returns the known platforms, the more specific ones first.
 func platforms() []Platform {
 	const azure = "Azure's node health checks" // github.com/Azure/azurehpc-health-checks, conf/*.conf
 	// In that report, four GPUs of an HGX A100 reach 518 GB/s with each other, and 425 GB/s with the other four.
 	a100 := knownDip{minShare: 0.75, source: "github.com/NVIDIA/nccl-tests/issues/100"}
 	return []Platform{
-		{Name: "A100 SXM4 40GB", models: []string{"A100 SXM"}, memory: "40GB", minGBps: 235, source: azure, dip: a100},
-		{Name: "A100 SXM4", models: []string{"A100 SXM"}, minGBps: 238, source: azure, dip: a100},
-		{Name: "H100 SXM", models: []string{"H100 SXM", "H100 80GB HBM3"}, minGBps: 335, source: azure},
-		{Name: "H200", models: []string{"H200"}, minGBps: 335, source: azure},
+		{Name: "A100 SXM4 40GB", models: []string{"A100 SXM"}, memory: "40GB", minGBps: minSmallA100GBps, source: azure, dip: a100},
+		{Name: "A100 SXM4", models: []string{"A100 SXM"}, minGBps: minA100GBps, source: azure, dip: a100},
+		{Name: "H100 SXM", models: []string{"H100 SXM", "H100 80GB HBM3"}, minGBps: minH100GBps, source: azure},
+		{Name: "H200", models: []string{"H200"}, minGBps: minH200GBps, source: azure},
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 	tableHeader = "A *past event* is"
 	tableIntro  = tableHeader + " a fault that a live node's [kernel log](checks.md#kernel-log) had before the check began.\n" +
 		"Lines that are less than {judge.episodeGap/60} minutes apart count as one event. A live check waits up to " +
-		"{1+check`time.Second, # * time.Second, `+check`* time.Second, # * time.Second`} seconds for ports, NVLinks and GPUs\n" +
+		"{check.firstPause+check.secondPause+check.thirdPause} seconds for ports, NVLinks and GPUs\n" +
 		"that are still starting, and then fails them. These two durations are busbw's own choice.\n\n" +
 		"| id | fault of | meaning | threshold | source | fix |\n|---|---|---|---|---|---|\n"
 )
@@ -33,7 +33,6 @@ const (
 var (
 	placeholder   = regexp.MustCompile(`\{[^}]*\}`)
 	qualifiedName = regexp.MustCompile(`\b[a-z]+\.[A-Za-z]\w*`)
-	quotedCode    = regexp.MustCompile("[a-z]+`[^`]*`")
 	ownNumber     = regexp.MustCompile(`\b\d`)
 
 	sentenceEnd = regexp.MustCompile(`\. |<br>`)
@@ -147,11 +146,7 @@ func readRules(t *testing.T) map[string]rule {
 // evaluate returns the value of an expression over the program's constants.
 func (s *source) evaluate(t *testing.T, expr string) string {
 	t.Helper()
-	withNumbers := quotedCode.ReplaceAllStringFunc(expr, func(quoted string) string {
-		pkg, code, _ := strings.Cut(strings.TrimSuffix(quoted, "`"), "`")
-		return s.numberIn(t, pkg, code)
-	})
-	withValues := qualifiedName.ReplaceAllStringFunc(withNumbers, func(qualified string) string {
+	withValues := qualifiedName.ReplaceAllStringFunc(expr, func(qualified string) string {
 		pkg, name, _ := strings.Cut(qualified, ".")
 		value := s.constants[pkg][name]
 		if pkg == "straggler" {
@@ -170,27 +165,6 @@ func (s *source) evaluate(t *testing.T, expr string) string {
 	}
 	number, _ := constant.Float64Val(v.Value)
 	return strconv.FormatFloat(number, 'g', 6, 64)
-}
-
-// numberIn returns the number that a package has at the # of some code, which must occur once. In code, … stands for any text.
-func (s *source) numberIn(t *testing.T, pkg, code string) string {
-	t.Helper()
-	pattern := regexp.MustCompile(strings.NewReplacer("#", `([\d.]+)`, "…", `(?s:.*?)`).Replace(regexp.QuoteMeta(code)))
-	var found [][]string
-	for _, file := range s.files {
-		if file.Name.Name != pkg {
-			continue
-		}
-		text, err := os.ReadFile(s.fset.File(file.Pos()).Name())
-		if err != nil {
-			t.Fatal(err)
-		}
-		found = append(found, pattern.FindAllStringSubmatch(string(text), -1)...)
-	}
-	if len(found) != 1 || len(found[0]) != 2 {
-		t.Fatalf("%s: package %s has %q %d times; expected it once, with one #", rulesFile, pkg, code, len(found))
-	}
-	return found[0][1]
 }
 
 // failingXids lists the codes that fail. Their rows in judge.xidClasses begin with the codes and the verdict.

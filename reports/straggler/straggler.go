@@ -93,6 +93,9 @@ type threshold struct {
 	Reason     string // why the margin has this value, or its source
 }
 
+// driftDeviations is the Deviations of Drift. It has a name because the manual's table of findings states it.
+const driftDeviations = 3
+
 // thresholds is never modified.
 var thresholds = [numEvidence]threshold{
 	PairBandwidth: {
@@ -162,7 +165,7 @@ var thresholds = [numEvidence]threshold{
 	},
 	Drift: {
 		What:   "median time over many rounds, against the fastest period of the same test",
-		Metric: Duration, Margin: 0.05, Deviations: 3,
+		Metric: Duration, Margin: 0.05, Deviations: driftDeviations,
 		Reason: "a smaller slowdown has no practical effect",
 	},
 	DriftSpike: {

@@ -16,9 +16,15 @@ import (
 // This file waits for the states that end by themselves, so that one reading of them fails no node. A node without such a state
 // waits for nothing.
 
-// settlePauses returns the pauses before each further reading. They are busbw's own.
+// The pauses before each further reading. They are busbw's own.
+const (
+	firstPause  = time.Second
+	secondPause = 3 * time.Second
+	thirdPause  = 6 * time.Second
+)
+
 func settlePauses() []time.Duration {
-	return []time.Duration{time.Second, 3 * time.Second, 6 * time.Second}
+	return []time.Duration{firstPause, secondPause, thirdPause}
 }
 
 // A settler reads a live node again until its states last.

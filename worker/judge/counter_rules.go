@@ -239,6 +239,9 @@ const (
 // gigabitBER is the bit error rate that Gigabit Ethernet over copper may have (IEEE 802.3, clause 40).
 const gigabitBER = 1e-10
 
+// fewSymbolErrors are too few to show a rate, so they only warn. The number is busbw's own.
+const fewSymbolErrors = 9
+
 // tolerance returns what a working link or memory may add to a counter between the readings.
 func (c Counters) tolerance(counter string) tolerance {
 	const specification = "a bit error rate of 1e-12, the limit of InfiniBand and Ethernet"
@@ -260,10 +263,13 @@ func (c Counters) tolerance(counter string) tolerance {
 		if bitErrors == 0 {
 			return tolerance{math.Inf(1), record.Warn, specification}
 		}
-		return tolerance{max(bitErrors, 9), record.Warn, specification} // fewer than ten do not show a rate
+		return tolerance{max(bitErrors, fewSymbolErrors), record.Warn, specification}
 	}
 	return tolerance{}
 }
+
+// oldCountMargin is the margin of most counters.
+const oldCountMargin = 100
 
 // margin returns by how much a lifetime count must exceed twice that of the other devices to stand out. The values
 // are busbw's own: links count a few errors whenever they train.
@@ -274,7 +280,7 @@ func (r counterRule) margin() uint64 {
 	case slices.Contains(linkDowns, r.name), strings.Contains(r.name, "recovery"):
 		return minFlaps
 	}
-	return 100
+	return oldCountMargin
 }
 
 // IsHealthCounter reports whether a counter indicates errors or congestion.

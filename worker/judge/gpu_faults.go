@@ -10,6 +10,9 @@ import (
 	"busbw/reports/record"
 )
 
+// maxUnreadable is the number of a GPU's values that may be unreadable without a failure. A sensor may fail on a working GPU.
+const maxUnreadable = 1
+
 // GPUFaults judges the errors and requests of the GPU driver. A GPU without any gets no finding.
 func GPUFaults(gpus []record.GPU, from Origin, node string) (out []record.Finding) {
 	if slices.ContainsFunc(gpus, func(g record.GPU) bool { return g.Fault == record.DriverMismatch }) {
@@ -43,9 +46,9 @@ func GPUFaults(gpus []record.GPU, from Origin, node string) (out []record.Findin
 			add(findingid.GPUCount, record.Fail, "the GPU does not respond", "an answer",
 				"check the kernel log (Xid 79) and lspci, then reboot or power-cycle the node")
 		case g.Fault != "":
-		case g.Unreadable == 1: // a sensor may fail on a working GPU
+		case g.Unreadable == 1:
 			add(findingid.GPUDriver, record.Warn, "the driver cannot read 1 of its values (ERR!)", "no ERR!", inspect)
-		case g.Unreadable > 1:
+		case g.Unreadable > maxUnreadable:
 			add(findingid.GPUDriver, record.Fail, fmt.Sprintf("the driver cannot read %d of its values (ERR!)", g.Unreadable),
 				"no ERR!", inspect)
 		case len(g.Errors) > 0:

@@ -142,6 +142,9 @@ func (p Port) hasPeer() bool {
 // usualDataPorts is the number of data ports of a node, or half of it if they are split.
 const usualDataPorts = 8
 
+// A port should be up if its type has more than upPerDown active ports for each other one. The ratio is busbw's own.
+const upPerDown = 3
+
 // PortStates judges the state of each port in saved output, which does not show what a port is for. Pass the ports of all
 // nodes at once.
 //
@@ -177,7 +180,7 @@ func PortStates(ports []Port) []record.Finding {
 	for i, p := range ports {
 		f := stateFinding(p)
 		alikeUp, alikeDown := up[p.Node+p.typeKey()], down[p.Node+p.typeKey()]
-		shouldBeUp := alikeUp > 3*alikeDown // most ports of its type are up, so it should be too
+		shouldBeUp := alikeUp > upPerDown*alikeDown
 		isDisabledIB := p.Phys == physDisabled && p.isInfiniBand()
 		isBesideFullSet := alikeUp%usualDataPorts == 0 && alikeDown > 1 // as the two storage ports of a DGX are
 		hasNoLink := f.Verdict == record.Fail && !p.isActive() && p.Phys != physLinkUp

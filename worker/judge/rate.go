@@ -78,6 +78,9 @@ func (p Port) rateText() string {
 	return text
 }
 
+// lowestIBGbps is the rate of four lanes at InfiniBand's lowest speed, SDR.
+const lowestIBGbps = 10
+
 func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	f := record.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: record.Pass}
 	if !p.isActive() {
@@ -100,7 +103,7 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	nic := hardware.NICOf(p.Type)
 	maxGbps := nic.MaxGbps
 	slow, fastest := slowMember(p.Bond)
-	isLowest := p.isInfiniBand() && p.Gbps <= 10
+	isLowest := p.isInfiniBand() && p.Gbps <= lowestIBGbps
 	switch {
 	case p.Switches:
 		f.Verdict = record.NA
