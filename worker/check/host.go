@@ -196,7 +196,7 @@ func checkCPUQuota(s *snapshot) []record.Finding {
 	allowedCPUs := parseCPUList(fieldValue(s.readFile("proc/self/status"), "Cpus_allowed_list"))
 	ranks := cmp.Or(s.opts.Ranks, len(s.GPUs), len(allowedCPUs), 1) // a worker's default is one for each GPU, or else for each CPU
 	runsNCCLBetweenNodes := node.CountVendor(s.GPUs, record.NVIDIA) > 0 && len(s.hcas) > 0
-	need := host.CPUsNeeded(ranks, runsNCCLBetweenNodes)
+	need := host.CPUsNeeded(ranks, runsNCCLBetweenNodes) // NCCL's need is inferred from its source, and was not measured
 	f.Got = fmt.Sprintf("%.4g CPUs", quota)
 	f.Want = fmt.Sprintf("%s for %s", textfmt.Count(need, "CPU"), textfmt.Count(ranks, "rank"))
 	f.Evidence = evidence("/sys/fs/cgroup", f.Got)

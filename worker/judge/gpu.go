@@ -71,9 +71,9 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 
 // Thresholds for the repairs of a GPU's memory.
 const (
-	maxRemapped      = 512 // rows; above that, DCGM and azurehpc-health-checks fail a GPU
+	maxRemapped      = 512 // rows; azurehpc-health-checks fails a GPU above that, and DCGM's diagnostic at it
 	slowRemapped     = 10  // rows; above that, a GPU is often slow
-	failRetiredPages = 60  // busbw's own; the driver's limit is 64
+	failRetiredPages = 60  // busbw's own; DCGM 4.6 fails at 63, and the driver's limit is 64
 )
 
 // GPUMemory judges ECC, row remapping and retired pages.
