@@ -73,6 +73,8 @@ func ncclTestsRow(op string, asked int64, ranks, iterations int) (bytes int64, s
 }
 
 // The goal of --as: every row of every program has the size of nccl-tests, and its time within 6 %.
+// The one comparison with the real nccl-tests 2.19.6 (docs/evidence/speed.md) used the costs of ncclTestsRow, stretched 4000 times.
+// nccl-tests ran with -t 8 -c 0, without MPI or its own kernels, over a replacement of the CUDA runtime. -G was not compared.
 func TestTimesOfNCCLTests(t *testing.T) {
 	if !onFakeNCCL(t, "FAKECUDA_DEVICES=8") {
 		return
