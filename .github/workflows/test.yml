@@ -1,4 +1,4 @@
-# The quick checks. bash .ci/run has all of them, and needs root.
+# The quick checks. bash .ci/run has all of them, and needs root. This workflow has never run on GitHub.
 name: test
 
 on:

@@ -37,6 +37,7 @@ func passed(format string, args ...any) verdict {
 }
 func absent(why string) verdict { return verdict{selftest.NA, why} }
 
+// layers lists the layers in their order. A new form of a kernel needs no layer, only a row of passForms in worker/gpu.
 func layers() []layer {
 	needs := func(names ...selftest.Layer) []selftest.Layer { return names }
 	const alone, between = false, true

@@ -77,6 +77,7 @@ const maxConfValue = 1023
 
 // parseConfLine splits a line as NCCL 2.30 does (setEnvFile in src/misc/param.cc). Blanks, quotes and "export" stay part
 // of the name or the value. Nothing reads a variable with such a name, so ok is false for it, as for a comment.
+// It drops the CR of a CRLF line, which older versions of NCCL keep.
 func parseConfLine(line string) (name, value string, ok bool) {
 	line = strings.TrimSuffix(strings.TrimSuffix(line, "\n"), "\r")
 	name, value, ok = strings.Cut(line, "=")

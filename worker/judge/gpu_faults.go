@@ -46,7 +46,7 @@ func GPUFaults(gpus []record.GPU, from Origin, node string) (out []record.Findin
 			add(findingid.GPUCount, record.Fail, "the GPU does not respond", "an answer",
 				"check the kernel log (Xid 79) and lspci, then reboot or power-cycle the node")
 		case g.Fault != "":
-		case g.Unreadable == 1:
+		case g.Unreadable == maxUnreadable:
 			add(findingid.GPUDriver, record.Warn, "the driver cannot read 1 of its values (ERR!)", "no ERR!", inspect)
 		case g.Unreadable > maxUnreadable:
 			add(findingid.GPUDriver, record.Fail, fmt.Sprintf("the driver cannot read %d of its values (ERR!)", g.Unreadable),

@@ -44,6 +44,7 @@ func linkNames(all []record.Result) (out []string) {
 // smallGPUs shortens the copy that measures the memory bandwidth of a fake GPU.
 const smallGPUs = "FAKECUDA_MEM=32"
 
+// With -short, onFakeGPUs calls t.Parallel, so its callers must not use t.Setenv or t.Chdir in the same process.
 func onFakeGPUs(t *testing.T, env ...string) bool {
 	return onFakeBy(t, exec.Command(os.Args[0]), env...)
 }
