@@ -94,34 +94,37 @@ func TestManyRanks(t *testing.T) {
 	}
 }
 
-// Progress names the rank that a stuck rank waits for. After an abort, the stuck rank returns ErrAborted.
+// Progress and the error after an abort name the rank that a stuck rank waits for, with and without work stealing.
 func TestProgressNamesAwaitedRank(t *testing.T) {
 	cause := errors.New("the node of rank 1 is gone")
-	abort := runRanks(t, 2, func(r *Rank) error {
-		if r.team.Me == 1 {
-			return nil
+	for _, stealing := range []bool{false, true} {
+		abort := new(Abort)
+		hub := NewHub(2, abort)
+		hub.oversubscribed = stealing
+		_, absentErr := NewRank(Team{Global: ranksTo(2), Me: 1}, hub, nil, abort) // it never runs
+		r, err := NewRank(Team{Global: ranksTo(2), Me: 0}, hub, nil, abort)
+		if err := errors.Join(absentErr, err); err != nil {
+			t.Fatal(err)
 		}
 		p := mustCompile(t, r, Case{Op: AllReduce, Dtype: reduce.Float, Count: 1 << 16}, "ring", Params{})
-		in, out := make([]byte, 1<<18), make([]byte, 1<<18)
 		go func() {
 			deadline := time.Now().Add(20 * time.Second)
 			for r.Progress().Waiting != 1 && time.Now().Before(deadline) {
 				time.Sleep(time.Millisecond)
 			}
 			if p := r.Progress(); p.Waiting != 1 || p.Runs != 1 || p.Step < 0 {
-				t.Errorf("progress: %+v", p)
+				t.Errorf("stealing %t: progress: %+v", stealing, p)
 			}
-			r.abort.Set(cause)
+			abort.Set(cause)
 		}()
-		err := r.Run(p, Buffers{In: in, Out: out})
+		err = r.Run(p, Buffers{In: make([]byte, 1<<18), Out: make([]byte, 1<<18)})
 		if !errors.Is(err, ErrAborted) || !strings.Contains(err.Error(), "rank 0: all_reduce: step") ||
 			!strings.Contains(err.Error(), "wait for rank 1") {
-			t.Errorf("error: %v", err)
+			t.Errorf("stealing %t: error: %v", stealing, err)
 		}
-		return nil
-	})
-	if !errors.Is(abort.Err(), cause) {
-		t.Errorf("cause: %v", abort.Err())
+		if !errors.Is(abort.Err(), cause) {
+			t.Errorf("stealing %t: cause: %v", stealing, abort.Err())
+		}
 	}
 }
 

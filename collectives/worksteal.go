@@ -102,6 +102,9 @@ func (r *Rank) runStealing(p *Program) error {
 				host.Yield()
 			}
 			s.state.Store(stealIdle)
+			if r.next < len(p.code) { // another thread may have finished the program meanwhile
+				err = p.wrapError(r, &p.code[r.next], err)
+			}
 			return err
 		}
 	}
