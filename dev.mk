@@ -448,9 +448,8 @@ arm64: needs-arm64 ## the reduction kernels and the golden files on arm64
 	GOARCH=arm64 CGO_ENABLED=0 go vet ./collectives/...
 	GOARCH=arm64 CGO_ENABLED=0 go test -short -exec qemu-aarch64-static ./collectives/reduce ./reports/compare ./reports/render
 
-# Side by side with Open MPI, MPICH and gloo (docs/evidence/speed.md); Debian's
-# packages: gcc g++ openmpi-bin libopenmpi-dev mpich libmpich-dev libgloo-dev.
-bench-peers: build ## speed beside Open MPI, MPICH and gloo
+# Side by side with the peers that are installed (docs/evidence/speed.md). collectives/baselines/run_peers.sh lists their packages.
+bench-peers: build ## speed beside Open MPI, MPICH, Intel MPI and gloo
 	./collectives/baselines/bench.sh bin/busbw $(BENCH)
 
 # Two ranks beside the same exchange with no library around it, in short turns: 5 minutes. BEFORE=path measures another build beside it.
