@@ -21,6 +21,7 @@ type leafFabric struct {
 	isECMP, isWatch     bool
 	onset               int  // the round from which the port of n2 takes three times as long; 0 for never
 	ofUplink            bool // instead, the transfers through the uplink of its leaf take 1.6 times as long as before
+	hasSlowRail         bool // each node has a second port, whose transfers always take four times as long
 }
 
 func drawLeafFabric(seed uint64) leafFabric {
@@ -64,6 +65,10 @@ func (f leafFabric) slowParts() []string {
 			for _, p := range tested {
 				seconds := f.seconds(round, p[root], p[1-root]) * (1 + 0.005*noise.NormFloat64())
 				r.Pairs, r.RankP50 = append(r.Pairs, record.Pair{A: p[0], B: p[1]}), append(r.RankP50, seconds, seconds)
+				if f.hasSlowRail {
+					seconds = 4 * (1 + 0.005*noise.NormFloat64())
+					r.Pairs, r.RankP50 = append(r.Pairs, record.Pair{A: p[0], B: p[1], Rail: 1}), append(r.RankP50, seconds, seconds)
+				}
 			}
 			l.Add("", r)
 		}
@@ -100,6 +105,31 @@ func TestSharedUplinkThatSlowsDownNamesNoPort(t *testing.T) {
 		isPort := func(part string) bool { return part != "" && !strings.HasSuffix(part, " paths") }
 		if got := f.slowParts(); slices.ContainsFunc(got, isPort) {
 			t.Errorf("%+v: %q", f, got)
+		}
+	}
+}
+
+// The test ends before any pair repeats, so that no path can be compared with itself.
+func TestSlowRailHidesNoPortOfAnother(t *testing.T) {
+	for seed := range uint64(len(skiptest.First(8, make([]int, 60)))) {
+		f := drawLeafFabric(seed)
+		f.nodes, f.leaf, f.rounds, f.hasSlowRail = 32, 32, 30, true
+		if got := f.slowParts(); len(got) > 0 {
+			t.Errorf("%+v: %q, expected no finding", f, got)
+		}
+		f.onset = 12 + int(seed%8)
+		if got := f.slowParts(); !slices.Equal(got, []string{"n2"}) {
+			t.Errorf("%+v: %q, expected n2", f, got)
+		}
+	}
+}
+
+func TestPathNeedsFiveTransfersForItsOwnTypicalTime(t *testing.T) {
+	for transfers, want := range map[int]float64{4: 3, 5: 1} {
+		all := slices.Repeat([]sample{{a: 0, b: 1, seconds: 2}}, 5)
+		all = append(all, slices.Repeat([]sample{{a: 0, b: 2, seconds: 6}}, transfers)...)
+		if got := relativeTimes(all)[5]; got != want {
+			t.Errorf("%d transfers: %g times the typical time, expected %g", transfers, got, want)
 		}
 	}
 }

@@ -288,10 +288,10 @@ func relativeTimes(all []sample) []float64 {
 		by[k] = append(by[k], i)
 	}
 	out, atStart := make([]float64, len(all)), slowPathsAtStart(all)
-	for _, samples := range by {
+	for k, samples := range by {
 		typical := quantile(sliceutil.Map(samples, func(i int) float64 { return all[i].seconds }), pathQuantile)
 		if len(samples) < minPathSamples {
-			typical = min(typical, atStart)
+			typical = min(typical, atStart[k.rail])
 		}
 		for _, i := range samples {
 			out[i] = all[i].seconds / typical
@@ -300,18 +300,23 @@ func relativeTimes(all []sample) []float64 {
 	return out
 }
 
-// slowPathsAtStart returns the time of the slower paths among each port's first transfers. Paths through shared uplinks are slower
-// than the others from the start, and a series of such partners is no slowdown.
-func slowPathsAtStart(all []sample) float64 {
-	sent := map[portSide]int{}
+// slowPathsAtStart returns, by rail, the time of the slower paths among each port's first transfers. Paths through shared uplinks are
+// slower than the others from the start, and a series of such partners is no slowdown. The rails are pooled, because few paths of
+// one may collide. But no rail gets a longer time than it has shown, or a slow rail would hide the faults of the others.
+func slowPathsAtStart(all []sample) map[int]float64 {
+	sent, byRail := map[portSide]int{}, map[int]float64{}
 	var first []float64
 	for _, s := range all {
 		sender := s.ends()[0]
 		if sent[sender]++; sent[sender] <= minPathSamples {
-			first = append(first, s.seconds)
+			first, byRail[s.rail] = append(first, s.seconds), max(byRail[s.rail], s.seconds)
 		}
 	}
-	return quantile(first, slowPathQuantile)
+	pooled := quantile(first, slowPathQuantile)
+	for rail, longest := range byRail {
+		byRail[rail] = min(pooled, longest)
+	}
+	return byRail
 }
 
 // slownessScore rates how slow a series is in the intervals. Consistency weighs most.
