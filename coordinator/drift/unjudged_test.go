@@ -35,3 +35,15 @@ func TestOnlyABusyNodeWithoutResultsWasNeverTested(t *testing.T) {
 		t.Errorf("not judged: %q", gaps)
 	}
 }
+
+func TestStoredFailureOfARoundCounts(t *testing.T) {
+	l, at := NewLog(), time.Unix(1, 0)
+	addRoundOver(l, record.LinkVerbs, at)
+	addRoundOver(l, record.LinkVerbs, at.Add(time.Second))
+	failure := record.NewIncident(record.RoundFailed, at.Add(time.Second), "an error")
+	failure.ErrorCause.Remedy = "its remedy"
+	l.Add("", failure)
+	if got := l.Judge().Failed; len(got) != 1 || got[0].round != 1 || got[0].Remedy != failure.ErrorCause.Remedy {
+		t.Errorf("failures: %+v", got)
+	}
+}

@@ -99,6 +99,7 @@ func TestPathOfANICToHostMemory(t *testing.T) {
 	expectThat(t, "two cards share an uplink", "223",
 		path(new(5), new(16), 504, uplink(nil, "a"), uplink(new(1.0), "c"), uplink(new(63.0), "GPU0", "a", "a2", "b")))
 	expectThat(t, "a faster uplink adds nothing", "224", path(new(5), new(8), 252, uplink(new(63.0), "a")))
+	expectThat(t, "nor does a slightly faster one", "224", path(new(5), new(8), 252, uplink(new(32.0), "a")))
 }
 
 func TestGPUsOfMostNodes(t *testing.T) {

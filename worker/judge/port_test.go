@@ -367,9 +367,9 @@ func TestDataPortsThatMayBeUncabled(t *testing.T) {
 		{"less than half", of(down, up, up), "fail: !NCCL_IB_HCA | pass | pass"},
 		{"all", of(down, down), "fail: NCCL_IB_DISABLE=1 | fail"},
 		{"an idle function has cables", of(down, Port{State: stateDown, Idle: true}), "fail: !NCCL_IB_DISABLE | fail: !NCCL_IB_HCA, !seated"},
-		{"an initializing port has a cable", of(down, Port{State: stateInit}), "fail: NCCL_IB_HCA | fail: !NCCL_IB_HCA"},
-		{"so has an armed one", of(down, Port{State: stateArmed}), "fail: NCCL_IB_HCA | warn"},
-		{"and one with a link", of(down, Port{State: stateDown, Phys: physLinkUp}), "fail: NCCL_IB_HCA | fail"},
+		{"an initializing port has a cable", of(down, Port{State: stateInit}), "fail: NCCL_IB_HCA, !NCCL_IB_DISABLE | fail: !NCCL_IB_HCA"},
+		{"so has an armed one", of(down, Port{State: stateArmed}), "fail: NCCL_IB_HCA, !NCCL_IB_DISABLE | warn"},
+		{"and one with a link", of(down, Port{State: stateDown, Phys: physLinkUp}), "fail: NCCL_IB_HCA, !NCCL_IB_DISABLE | fail"},
 		{"an unknown state", of(Port{}, up), "unknown: !NCCL_IB_HCA | pass"},
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"math"
 	"path"
+	"slices"
 	"testing"
 	"testing/fstest"
 
@@ -118,6 +119,48 @@ func TestWiringInHostMemory(t *testing.T) {
 		one, both, direct := record.LineRateOf(inHost[:1]).GBps, record.LineRateOf(inHost).GBps, record.LineRateOf(inGPU).GBps
 		if math.Abs(one-c.one) > 0.01 || math.Abs(both-c.both) > 0.01 || direct != 25 {
 			t.Errorf("%s: %g and %g GB/s, and %g in GPU memory; expected %g, %g and 25", name, one, both, direct, c.one, c.both)
+		}
+	}
+}
+
+// Two cards with 16 lanes share an uplink with 8. All links have trained down, which must lower no limit.
+func TestTopologyHasTheLinksToTheCPUAsBuilt(t *testing.T) {
+	for cpuFlags, want := range map[string]float64{"fpu": 56, "fpu hypervisor": 0} {
+		m := wiredMachine{}
+		m.set("proc/cpuinfo", "flags\t: "+cpuFlags)
+		up := m.add(m.add("devices/pci0000:00", "0000:00:01.0", "8"), "0000:01:00.0", "16")
+		m.addNIC(m.add(up, "0000:02:00.0", "16"), "0000:03:00.0", "a", "1")
+		m.addNIC(m.add(up, "0000:02:01.0", "16"), "0000:04:00.0", "b", "2")
+		got := Read("n", fstest.MapFS(m), nil, "")
+		SetRoles(&got, fstest.MapFS(m), "")
+		if len(got.NICs) != 2 || len(got.Shared) != 1 {
+			t.Fatalf("%s: NICs %+v, shared ports %+v", cpuFlags, got.NICs, got.Shared)
+		}
+		if nic, uplink := got.NICs[1].HostGbps, got.Shared[0].HostGbps; nic != want || uplink != want {
+			t.Errorf("%s: %g Gb/s for a NIC, and %g for the uplink; expected %g", cpuFlags, nic, uplink, want)
+		}
+	}
+}
+
+// The NICs are equally far from both GPUs. Each data-direct function is on the switch of one, in the reverse order.
+func TestGPUGetsTheNICOfItsDataDirectFunction(t *testing.T) {
+	const host = "devices/pci0000:00"
+	m := wiredMachine{}
+	m.addNIC(m.add(host, "0000:00:01.0", "16"), "0000:01:00.0", "a", "1")
+	m.addNIC(m.add(host, "0000:00:02.0", "16"), "0000:02:00.0", "b", "2")
+	var gpus []record.GPU
+	for _, n := range []string{"3", "4"} {
+		up := m.add(m.add(host, "0000:00:0"+n+".0", "16"), "0000:"+n+"0:00.0", "16")
+		gpus = append(gpus, record.GPU{PCI: "0000:" + n + "2:00.0"})
+		m.add(m.add(up, "0000:"+n+"1:00.0", "16"), gpus[len(gpus)-1].PCI, "16")
+		m.add(m.add(up, "0000:"+n+"1:01.0", "16"), "0000:"+n+"3:00.0", "16")
+	}
+	got := Read("n", fstest.MapFS(m), gpus, "")
+	distance := got.Use[0].Path
+	PairByDataDirect(&got, fstest.MapFS(m), map[string]string{"a": "0000:43:00.0", "b": "0000:33:00.0"})
+	for gpu, nic := range []int{1, 0} {
+		if u := got.Use[gpu]; !slices.Equal(u.NICs, []int{nic}) || u.Path != distance {
+			t.Errorf("GPU %d has %+v, expected only NIC %d by %s", gpu, u, nic, distance)
 		}
 	}
 }
