@@ -70,10 +70,10 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 // GPU after every collective, its -z 0 goes on as -z 2.
 func (r *Request) AdoptRelease(kept []record.Result) {
 	r.AdoptLayout(kept)
-	for i := range kept { // until 0.12, each iteration was timed and no row was empty
-		r.EmptyRows = kept[i].EmptyRows
-		if queuesForMean(&kept[i]) {
-			r.TimesEach = !kept[i].EndsOnly
+	for _, k := range record.WithoutIncidents(kept) { // until 0.12, each iteration was timed and no row was empty
+		r.EmptyRows = k.EmptyRows
+		if queuesForMean(&k) {
+			r.TimesEach = !k.EndsOnly
 		}
 	}
 	if slices.ContainsFunc(kept, func(k record.Result) bool { return k.Memory == record.MemoryHost }) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -145,6 +146,7 @@ func TestResumeKeepsTimingAndRows(t *testing.T) {
 	}
 	for isOld, sizes := range map[bool][]int64{true: {16, 64}, false: {0, 0, 64}} {
 		kept := request(isOld, !isOld).Preview(nodes, true)[:1]
+		kept = append(kept, record.NewIncident(record.RoundFailed, time.Now(), "a node is gone")) // as a soak may end
 		resumed := request(!isOld, isOld)
 		if err := resumed.CheckSameSetup(kept, nodes); err != nil {
 			t.Fatal(err)
