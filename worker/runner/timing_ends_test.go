@@ -148,6 +148,7 @@ func TestQueueIsBoundedWhenOnlyEndsAreTimed(t *testing.T) {
 	replyTo[launch.CaseReply](t, r, launch.KindCase, loneNCCLBody(t, r))
 	k, ended := r.ranks[0], make(chan error)
 	k.hostClock = machineClock
+	must(t, r.onActiveRanks(func(k *rank) error { return k.gpuCtx.ReserveStamps(maxQueued + 1) })) // as the warm-up does
 	before := k.arrived.Load()
 	go func() {
 		_, err := r.runBatch(launch.BatchBody{Mode: launch.Pipelined, Iterations: 10 * maxQueued, Aggregate: 1, EndsOnly: true})
