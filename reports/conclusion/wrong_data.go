@@ -125,11 +125,18 @@ func nextTrial(untried []precaution, needsVersion, isLogged bool) Step {
 // repeatsIn returns the results with which a run has validated the failed cases on their nodes, or nil if it lacks any.
 func repeatsIn(run, failed []*record.Result) (repeats []*record.Result) {
 	type testCase struct {
-		op, dtype string
-		ranks     int
-		bytes     int64
+		op, dtype, redop string
+		ranks            int
+		bytes            int64
+		inPlace          bool
 	}
-	caseOf := func(r *record.Result) testCase { return testCase{r.Op, r.Dtype, r.Ranks, r.Bytes} }
+	caseOf := func(r *record.Result) testCase {
+		c := testCase{r.Op, r.Dtype, r.Redop, r.Ranks, r.Bytes, r.InPlace}
+		if r.Op == collectives.SendRecv.String() { // sendrecv_perf prints a reduction that it does not use
+			c.redop = ""
+		}
+		return c
+	}
 	hostsOf := func(r *record.Result) []string { return slices.Sorted(slices.Values(r.Hosts)) }
 	validated := map[testCase]*record.Result{}
 	for _, r := range run {
@@ -138,6 +145,9 @@ func repeatsIn(run, failed []*record.Result) (repeats []*record.Result) {
 		}
 	}
 	for _, f := range failed {
+		if f.InPlace && f.Wrong == nil { // nccl-tests does not check all operations in place
+			continue
+		}
 		r := validated[caseOf(f)]
 		if r == nil || !slices.Equal(hostsOf(r), hostsOf(f)) {
 			return nil

@@ -107,6 +107,8 @@ func TestOnlyTheSameTestShowsACure(t *testing.T) {
 		"other sizes": func(r *record.Result) { r.Bytes /= 2 },
 		"other test":  func(r *record.Result) { r.Op = "all_gather" },
 		"not checked": func(r *record.Result) { r.Wrong = nil },
+		"in place":    func(r *record.Result) { r.InPlace = true },
+		"another -o":  func(r *record.Result) { r.Redop = "max" },
 	} {
 		again := recordtest.Modify(ncclTest("again", "all_reduce", map[string]string{"NCCL_PROTO": "^LL128"}, false), change)
 		kind, text := StepAfterWrongData(append(again, ncclTest("first", "all_reduce", nil, true)...))
@@ -124,6 +126,26 @@ func TestASummaryCountsAsWrongData(t *testing.T) {
 	}
 	if kind, text := StepAfterWrongData(tests, "first"); kind != StepWrongData || !strings.Contains(text, WithoutLL128) {
 		t.Errorf("only the first fails: %s", text)
+	}
+}
+
+// alltoall_perf does not check its rows in place, so a repeat cannot have validated them.
+func TestUncheckedRowsOfAWrongRunNeedNoRepeat(t *testing.T) {
+	log := func(run string, config map[string]string) []record.Result {
+		inPlace := recordtest.Modify(ncclTest(run, "alltoall", config, false), func(r *record.Result) { r.InPlace, r.Wrong = true, nil })
+		return append(ncclTest(run, "alltoall", config, false), inPlace...)
+	}
+	tests := append(log("first", nil), log("again", map[string]string{"NCCL_PROTO": "^LL128"})...)
+	if kind, text := StepAfterWrongData(tests, "first"); kind != StepWrongData || !strings.Contains(text, WithoutLL128) {
+		t.Error(text)
+	}
+}
+
+func TestARunRepeatsALogOfSendRecv(t *testing.T) {
+	again := ncclTest("again", "sendrecv", map[string]string{"NCCL_PROTO": "^LL128"}, false)
+	again = recordtest.Modify(again, func(r *record.Result) { r.Redop = "" })
+	if kind, text := StepAfterWrongData(append(ncclTest("first", "sendrecv", nil, true), again...)); kind != StepWrongData {
+		t.Error(text)
 	}
 }
 
