@@ -115,6 +115,14 @@ func TestAFailingFileGivesTheFirstLineAndTheStep(t *testing.T) {
 	}
 }
 
+func TestAStoppedAcceptanceThatFailedCountsLikeAWholeOne(t *testing.T) {
+	passed, whole, stopped := storedAcceptance("a", record.Pass), storedAcceptance("b", record.Fail), storedAcceptance("b", record.Fail)
+	stopped.attached.Accepted[0].Said.Incomplete = true
+	if got, want := ofStoredFiles(nil, passed, stopped), ofStoredFiles(nil, passed, whole); got.Nodes != want.Nodes || !got.Incomplete {
+		t.Errorf("%q, want %q", got.Nodes, want.Nodes)
+	}
+}
+
 // loggedOnA100 returns the log of a healthy all_reduce.
 func loggedOnA100(nodes, ranks int) record.Result {
 	return recordtest.Imported(func(r *record.Result) {

@@ -59,7 +59,7 @@ func (c *Conclusion) Fail(reason string) {
 	switch {
 	case c.statesFailure():
 	case c.Incomplete:
-		c.Nodes = failPrefix + reason + "; " + c.Nodes
+		c.Nodes = joinParts(failPrefix+reason, c.Nodes)
 	default:
 		c.Nodes = failPrefix + reason
 	}
