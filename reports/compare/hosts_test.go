@@ -10,7 +10,7 @@ import (
 	"busbw/reports/record"
 )
 
-// A night is one run of two sizes.
+// A night is one run.
 type night struct {
 	hosts    string // separated by spaces
 	launches int
@@ -18,10 +18,14 @@ type night struct {
 }
 
 func nightlySide(random *rand.Rand, label string, nights ...night) Side {
+	return sideOfSizes(random, label, 2, nights)
+}
+
+func sideOfSizes(random *rand.Rand, label string, sizes int, nights []night) Side {
 	s := Side{Label: label}
 	for i, n := range nights {
-		for _, bytes := range []int64{8, 1 << 20} {
-			for _, r := range simulatedRun(random, fmt.Sprint(label, i), n.launches, bytes, n.time*1e-3) {
+		for size := range sizes {
+			for _, r := range simulatedRun(random, fmt.Sprint(label, i), n.launches, int64(size+1)<<20, n.time*1e-3) {
 				r.Hosts = strings.Fields(n.hosts)
 				r.Nodes, r.Ranks = len(r.Hosts), 8*len(r.Hosts)
 				s.Results = append(s.Results, r)
@@ -78,6 +82,49 @@ func TestGateWithChangingHosts(t *testing.T) {
 				t.Errorf("%s, seed %d: %d sides, %s, pooled: %t, %d launches; want 2, %s, %t, %d", name, seed,
 					len(got.Sides), end.Verdict, saysSo, first.Cells[0].Launches, c.want, c.pooled, c.launches)
 			}
+		}
+	}
+}
+
+// Six launches on each side are enough for 23 rows. For more, only the baseline's other hosts give the gate a verdict.
+func TestHostsArePooledIfTheRowsNeedMoreLaunches(t *testing.T) {
+	for sizes, launches := range map[int]int{23: 6, 24: 12} {
+		random := rand.New(rand.NewPCG(1, 4))
+		base := sideOfSizes(random, "baseline", sizes, []night{{"a", 6, 1}, {"b", 6, 1}})
+		got := mustCompare(t, []Side{base, sideOfSizes(random, "today", sizes, []night{{"a", 6, 1.3}})}, CompareOptions{Gated: true})
+		if found, used := ApplyGate(got, 0.05).Regressions, got.Rows[0].Cells[0].Launches; len(found) != sizes || used != launches {
+			t.Errorf("%d sizes: %d regressions against %d launches, want %d launches", sizes, len(found), used, launches)
+		}
+	}
+}
+
+// The hosts are equally fast, so the verdict depends only on the night, wherever there are enough launches in all.
+func TestNoChoiceOfHostsChangesTheGate(t *testing.T) {
+	seeds := uint64(300)
+	if testing.Short() {
+		seeds = 60
+	}
+	for seed := range seeds {
+		random := rand.New(rand.NewPCG(seed, 5))
+		nights := func(time float64) (all []night, launches int) {
+			for range 1 + random.IntN(4) {
+				n := night{fmt.Sprint(random.IntN(5)), 1 + random.IntN(8), time}
+				all, launches = append(all, n), launches+n.launches
+			}
+			return all, launches
+		}
+		time, want := 1.0, record.Pass
+		if seed%2 == 1 {
+			time, want = 1.5, record.Fail
+		}
+		base, had := nights(1)
+		today, has := nights(time)
+		if min(had, has) < 6 {
+			want = record.Unknown
+		}
+		sides := []Side{nightlySide(random, "baseline", base...), nightlySide(random, "today", today...)}
+		if got := ApplyGate(mustCompare(t, sides, CompareOptions{Margin: 0.02, Gated: true}), 0.2).Conclusion; got.Verdict != want {
+			t.Errorf("seed %d: %v after %v: %s, want %s", seed, today, base, got.Verdict, want)
 		}
 	}
 }

@@ -101,6 +101,21 @@ func TestASlowRepeatGoesFirst(t *testing.T) {
 	}
 }
 
+func TestTheLargestShareLostGoesFirst(t *testing.T) {
+	for _, gbps := range []float64{10, 1000} { // of sendrecv; its absolute times must not matter
+		for share, want := range map[float64]string{0.49: "sendrecv-slow", 0.51: "all_reduce-slow"} {
+			c := Summarize(slices.Concat(
+				loggedTest("all_reduce-fast", collectives.AllReduce, 2, 8, 1<<30, 100),
+				loggedTest("all_reduce-slow", collectives.AllReduce, 2, 8, 1<<30, 50),
+				loggedTest("sendrecv-fast", collectives.SendRecv, 2, 8, 1<<30, gbps),
+				loggedTest("sendrecv-slow", collectives.SendRecv, 2, 8, 1<<30, share*gbps)))
+			if !strings.Contains(c.Title, want) {
+				t.Errorf("%g of %g GB/s: %s, want %s", share, gbps, c.Title, want)
+			}
+		}
+	}
+}
+
 func TestTestsWithoutAGridKeepTheirSpeed(t *testing.T) {
 	unknown := recordtest.Imported(func(r *record.Result) { r.Run, r.Op, r.Stated.Busbw = "cut", record.UnknownOp, new(77.0) })
 	c := Summarize(append([]record.Result{unknown}, loggedTest("whole", collectives.AllGather, 2, 8, 1<<30, 300)...))
