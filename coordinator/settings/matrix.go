@@ -147,7 +147,7 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 	}
 	base := map[string]string{}
 	for _, kv := range env {
-		if k, v, _ := strings.Cut(kv, "="); IsVariable(k) && (m.checkName(k) == nil || isSameInAllVariants(k) && m.Engine == record.NCCLEngine) {
+		if k, v, _ := strings.Cut(kv, "="); m.takesFromEnvironment(k) {
 			base[m.variableName(k)] = v
 		}
 	}
@@ -166,7 +166,9 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 			return nil, nil, fmt.Errorf("%s: %w", v.Name, err)
 		}
 		maps.DeleteFunc(v.Settings, func(name, value string) bool {
-			return IsOption(name) && value == m.Options[name] || m.Engine == record.NCCLEngine && value == "" && !m.mayBeSetOnNodes(name, with)
+			isOptionOfBaseline := IsOption(name) && value == m.Options[name]
+			unsetsNothing := m.Engine == record.NCCLEngine && value == "" && !m.mayBeSetOnNodes(name, with)
+			return isOptionOfBaseline || unsetsNothing
 		})
 		if m.Engine != record.NCCLEngine {
 			v.Given = slices.DeleteFunc(slices.Sorted(maps.Keys(with)), IsOption)
@@ -197,6 +199,12 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 		return nil, nil, fmt.Errorf("nothing to compare: give settings with --env NAME=VALUE,VALUE or --matrix FILE%s", parenthesize(notes))
 	}
 	return all, notes, nil
+}
+
+// takesFromEnvironment reports whether the variants start with the value that a variable has in the sweep's environment.
+func (m *Matrix) takesFromEnvironment(name string) bool {
+	isFixed := m.Engine == record.NCCLEngine && isSameInAllVariants(name)
+	return IsVariable(name) && (isFixed || m.checkName(name) == nil)
 }
 
 // isSameInAllVariants reports whether a sweep on NCCL takes a variable from its environment, although it cannot vary it.
