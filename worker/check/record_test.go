@@ -450,9 +450,15 @@ func TestInvalidInputsAreRefused(t *testing.T) {
 
 // No inputs crash the checks or the topology.
 func FuzzReplay(f *testing.F) {
-	f.Add([]byte(`{"format": 1, "ranks": -1, "rights": {"access": 9}, "variables": {"NCCL_IB_HCA": "=a"}, "data_interface": "../a",
-		"probes": [{"hca": "mlx5_0", "port": -1}], "cuda": {"why": "a", "gpus": [{"state": 3}]}, "kernel_log": ["NVRM: Xid (PCI:0): 1"],
-		"gpus": [{"index": -3, "vendor": "nvidia", "pci": "0000:19:00.0", "nvlinks": [{"up": true, "remote_pci": "a"}]}, {"index": 99}]}`))
+	const seed = `{"format": 1, "ranks": -1, "rights": {"access": 9}, "variables": {"NCCL_IB_HCA": "=a"}, "data_interface": "../a",
+		"probes": [{"hca": "mlx5_0", "port": -1}], "cuda": {"why": "a", "gpus": [{"state": "a"}]}, "kernel_log": ["NVRM: Xid (PCI:0): 1"],
+		"gpus": [{"index": -3, "vendor": "nvidia", "pci": "0000:19:00.0", "nvlinks": [{"up": true, "remote_pci": "a"}]}, {"index": 99}]}`
+	if _, err := parseInputs([]byte(seed)); err != nil {
+		f.Fatalf("the seed does not reach the checks: %v", err)
+	}
+	f.Add([]byte(seed))
+	f.Add([]byte(`{"format": 1, "no_links": true, "data_direct": {"mlx5_0": "0000:19:00.0", "a": "../b"},
+		"gpus": [{"index": 0, "vendor": "nvidia", "pci": "0000:19:00.0"}]}`))
 	f.Fuzz(func(t *testing.T, inputs []byte) {
 		files := machineFrom(t, "roce.txt").Root.(fstest.MapFS)
 		files[inputsFile] = &fstest.MapFile{Data: bytes.Clone(inputs)}
