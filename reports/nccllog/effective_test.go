@@ -94,6 +94,19 @@ func FuzzTuning(f *testing.F) {
 	})
 }
 
+// A cause comes with its line, which is short and safe to print.
+func FuzzCauseOfFailure(f *testing.F) {
+	f.Add("h:1:2 [0] transport/nvls.cc:157 NCCL WARN Cuda failure 'invalid argument'\nh:1:2 [0] NCCL INFO comm 0x1 - Init COMPLETE\n")
+	f.Add("h:1:2 [0] transport/nvls.cc:157 NCCL WARN Cuda failure 801 'operation not supported'\n")
+	f.Add("h:1:2 [0] net_ib.cc:1 NCCL WARN NET/IB : Got completion from peer 10.0.0.2<1> with error 12, opcode 0, len 0, vendor err 129\n")
+	f.Fuzz(func(t *testing.T, log string) {
+		cause, line := CauseOfFailure(strings.NewReader(log))
+		if (cause == nil) != (line == "") || len(line) > 4*maxQuote || strings.ContainsAny(line, "\n\x1b") {
+			t.Errorf("%+v in %q", cause, line)
+		}
+	})
+}
+
 func TestResetVariables(t *testing.T) {
 	const head = "host:1:2 [0] NCCL INFO Comm config "
 	got := Effective(strings.NewReader(head + "CTAPolicy reset to NCCL_CTA_POLICY=1\n" +

@@ -87,3 +87,26 @@ func TestIsBinaryBeyondAHugeHole(t *testing.T) {
 		}
 	}
 }
+
+// The length of a hole does not decide whether a file is binary.
+func FuzzIsBinary(f *testing.F) {
+	f.Add([]byte("  1048576  262144  float  sum\n"), uint32(3*blockBytes))
+	f.Add([]byte("\x01\x80\x00A\x00\x00B"), uint32(blockBytes-1))
+	f.Add([]byte("\xff\xfeo\x00k\x00"), uint32(0))
+	path := filepath.Join(f.TempDir(), "file")
+	f.Fuzz(func(t *testing.T, data []byte, hole uint32) {
+		isBinary := func(parts ...[]byte) bool {
+			if err := os.WriteFile(path, slices.Concat(parts...), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			return IsBinary(path)
+		}
+		isBinary(data) // in any format and encoding
+		// This head selects no format or encoding. It is half text, so the data decides.
+		head := bytes.Repeat([]byte("a line of a log\n"+strings.Repeat("\x01", 16)), headBytes/32)
+		long := make([]byte, 1+hole%(4*blockBytes))
+		if short, got := isBinary(head, data, long[:1], data), isBinary(head, data, long, data); got != short {
+			t.Errorf("binary is %t with one NUL, and %t with %d", short, got, len(long))
+		}
+	})
+}
