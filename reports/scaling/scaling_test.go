@@ -201,3 +201,19 @@ func TestALogWithoutAVersionJoinsTheSeriesThatLacksItsCount(t *testing.T) {
 		}
 	}
 }
+
+// Release 0.12 and -I put a timed event after each queued collective, which adds to the time of small ones.
+func TestQueuedRunsOfDifferentTimingAreNeverPooled(t *testing.T) {
+	queued := func(run string, seconds float64, endsOnly bool) record.Result {
+		r := logged(run, 4, seconds)
+		r.Source, r.Stated, r.Mode, r.Average, r.EndsOnly = "busbw", nil, record.Pipelined, record.AverageMean, endsOnly
+		return r
+	}
+	tables := Tables([]record.Result{queued("a", 9, false), queued("b", 6, true), queued("c", 6, true)})
+	if len(tables) != 2 || tables[0].Cells[0].Stats.Median != 9 || len(tables[1].Cells[0].Repeats) != 2 {
+		t.Fatalf("%d tables, want one for each timing", len(tables))
+	}
+	if tables[0].Title == tables[1].Title {
+		t.Errorf("both tables have the title %q", tables[0].Title)
+	}
+}

@@ -66,7 +66,7 @@ func traitsOf(r *record.Result, machines map[launchSite]traits) traits {
 	all.set(engine, "", r.Engine)
 	all.set(grouping, "", groupingText(r))
 	all.set(memory, "memory ", r.Memory)
-	all.set(mode, "", r.Mode)
+	all.set(mode, "", modeText(r))
 	unsplit := *r
 	unsplit.Split = nil // the grouping has it
 	all.set(options, "", unsplit.Variant())
@@ -111,6 +111,14 @@ func Settings(r *record.Result) map[string]string {
 		return value == "" || isForLogging || isForRendezvous || name == record.ImportedGPU
 	})
 	return settings
+}
+
+// modeText also tells the two timings of queued collectives apart, because a timed event after each one adds to its time.
+func modeText(r *record.Result) string {
+	if r.EndsOnly {
+		return r.Mode + " and timed as one batch"
+	}
+	return r.Mode
 }
 
 // groupingText returns "" if one group has all ranks, whatever its scope is called.
