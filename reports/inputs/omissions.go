@@ -128,9 +128,11 @@ func (o *omissions) addEntries(dir directory, readsLogs bool) {
 		o.addFiles("log", "beside results files", logsAmong(dir.Others))
 	}
 	o.add(omission{noun: "log", reason: "not read", maxNames: maxNames, isReadable: true}, logsAmong(dir.Foreign))
+	read = slices.Sorted(slices.Values(read))
 	o.addLinks(sliceutil.Filter(dir.links, func(link string) bool {
+		_, isRead := slices.BinarySearch(read, link)
 		// The reader of dumps takes only regular files. The others fail on a link without a target.
-		return dir.hasDumps || isDir(link) || !exists(link) && !slices.Contains(read, link)
+		return dir.hasDumps || isDir(link) || !exists(link) && !isRead
 	}))
 }
 
