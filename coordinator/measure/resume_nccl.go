@@ -2,6 +2,7 @@ package measure
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -40,4 +41,21 @@ func (w workload) checkSameNCCL(r *record.Result) error {
 	return UsageError{fmt.Errorf("%w with another NCCL: the stored results are of %.80q, and the nodes now load %q; "+
 		"choose the first with %s or %s, or start again without --resume",
 		ErrCannotResume, w.storedNCCL, now, settings.PreloadName, settings.LibraryPathName)}
+}
+
+// checkHomeSettings returns ErrCannotResume if a new result has a variable from ~/.nccl.conf that stored ones were measured without.
+// Until release 0.12, NCCL did not get the variables of that file.
+func (w workload) checkHomeSettings(r *record.Result) error {
+	for _, v := range r.Defaults {
+		lacksIt := func(s record.Result) bool {
+			_, isSetByJob := s.Config[v.Name]
+			isSetByNode := slices.ContainsFunc(s.Defaults, func(d record.NodeSetting) bool { return d.Name == v.Name })
+			return s.OnNCCL() && len(s.Seconds) > 0 && !isSetByJob && !isSetByNode
+		}
+		if r.OnNCCL() && path.Base(v.From) == settings.HomeConfName && slices.ContainsFunc(w.stored, lacksIt) {
+			return UsageError{fmt.Errorf("%w: %.200q sets %.80q, and the stored results were measured without it; "+
+				"move that file aside, or start again without --resume", ErrCannotResume, v.From, v.Name)}
+		}
+	}
+	return nil
 }

@@ -121,7 +121,8 @@ type workload struct {
 	skipped string             // the scopes that the user asked for in vain, and why
 	omitted []ncclenv.Variable // left out of new records, because the resumed ones lack them
 
-	storedNCCL string // the version with which the resumed results were measured, or ""
+	storedNCCL string          // the version with which the resumed results were measured, or ""
+	stored     []record.Result // the resumed results
 }
 
 func newWorkload(req *bench.Request, nodes []launch.Node) (workload, error) {
@@ -176,7 +177,8 @@ func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *result
 		if o.Repeat > 0 {
 			continue
 		}
-		w.req.Planned, w.storedNCCL = planned, storedNCCL(o.storedOn(file.stored, len(w.nodes)), w.req)
+		w.stored = o.storedOn(file.stored, len(w.nodes))
+		w.req.Planned, w.storedNCCL = planned, storedNCCL(w.stored, w.req)
 		if err := w.req.CheckSameCases(o.storedOn(begun, len(w.nodes)), w.nodes, w.cases); err != nil {
 			return nil, resumeError(file.Path, err)
 		}
@@ -293,7 +295,7 @@ func (l *launcher) measureLaunch(
 				} else if err != nil {
 					return caseError(c, err)
 				}
-				if err := w.checkSameNCCL(&res); err != nil {
+				if err := cmp.Or(w.checkSameNCCL(&res), w.checkHomeSettings(&res)); err != nil {
 					return err
 				}
 				res = w.withTask(omitDefaults(res, w.omitted))

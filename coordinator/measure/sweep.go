@@ -175,7 +175,7 @@ func (s *sweep) prepare(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Manifest.Variants[i].Name, err)
 		}
-		w.omitted, w.storedNCCL = missingSettings(stored), storedNCCL(stored, req)
+		w.omitted, w.storedNCCL, w.stored = missingSettings(stored), storedNCCL(stored, req), stored
 		s.workloads = append(s.workloads, w)
 	}
 	if err := s.planLaunches(); err != nil {

@@ -23,6 +23,9 @@ func (f FileSetting) String() string { return f.Name + "=" + f.Value + " by " + 
 // SystemConfFile is the file that every version of NCCL reads, whatever its environment says.
 const SystemConfFile = "/etc/nccl.conf"
 
+// HomeConfName is the name of NCCL's file in the home directory.
+const HomeConfName = ".nccl.conf"
+
 // ConfFilePaths returns a job's files: $NCCL_CONF_FILE or else ~/.nccl.conf, then SystemConfFile. The first value of a
 // variable wins (NCCL 2.30, src/misc/param.cc).
 func ConfFilePaths(named, home string) (files []string) {
@@ -30,7 +33,7 @@ func ConfFilePaths(named, home string) (files []string) {
 	case named != "":
 		files = append(files, named)
 	case home != "":
-		files = append(files, filepath.Join(home, ".nccl.conf"))
+		files = append(files, filepath.Join(home, HomeConfName))
 	}
 	return append(files, SystemConfFile)
 }
