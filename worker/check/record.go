@@ -114,7 +114,7 @@ func (r *Recording) putInputs(inputs recordedInputs) error {
 			r.files.Put(path.Join(pciDir, address, "config"), keepConfigSpace(config))
 		}
 	}
-	inputs.Ethtool, inputs.Refusals, inputs.NoLinks = r.counters, r.files.Refusals, !r.files.HasLinks()
+	inputs.Ethtool, inputs.Refusals = r.counters, r.files.Refusals
 	data, err := json.MarshalIndent(inputs, "", " ")
 	if err != nil {
 		return err

@@ -421,8 +421,18 @@ func TestReplayOfADamagedCopy(t *testing.T) {
 	}
 }
 
+// A sandbox may show no links below /sys, or no /sys at all. Release 0.12 has recorded such machines too.
 func TestReplayOfAMachineWithoutLinks(t *testing.T) {
-	expectReplay(t, parseMachine(t, "sys/devices/system/clocksource/clocksource0/current_clocksource: tsc"), Options{})
+	const clockSource = "sys/devices/system/clocksource/clocksource0/current_clocksource: tsc"
+	for _, machine := range []string{clockSource, "proc/sys/kernel/osrelease: 4.4.0"} {
+		_, tree := expectReplay(t, parseMachine(t, machine), Options{})
+		dir := unpackTree(t, tree)
+		writeBelow(t, dir, inputsFile, `{"format": 1}`)
+		writeBelow(t, dir, "sys/devices/.DS_Store", "")
+		if _, _, err := ReadRoot("", dir); err != nil {
+			t.Errorf("%s: %v", machine, err)
+		}
+	}
 }
 
 func TestRootAboveANodeNamesItsDirectory(t *testing.T) {
@@ -457,7 +467,7 @@ func FuzzReplay(f *testing.F) {
 		f.Fatalf("the seed does not reach the checks: %v", err)
 	}
 	f.Add([]byte(seed))
-	f.Add([]byte(`{"format": 1, "no_links": true, "data_direct": {"mlx5_0": "0000:19:00.0", "a": "../b"},
+	f.Add([]byte(`{"format": 1, "data_direct": {"mlx5_0": "0000:19:00.0", "a": "../b"},
 		"gpus": [{"index": 0, "vendor": "nvidia", "pci": "0000:19:00.0"}]}`))
 	f.Fuzz(func(t *testing.T, inputs []byte) {
 		files := machineFrom(t, "roce.txt").Root.(fstest.MapFS)

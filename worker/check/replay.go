@@ -37,7 +37,6 @@ type recordedInputs struct {
 	Time      time.Time         `json:"time"` // with the node's time zone, which its log files use
 	Variables map[string]string `json:"variables"`
 	Ranks     int               `json:"ranks,omitempty"`
-	NoLinks   bool              `json:"no_links,omitempty"` // the machine itself showed none below sys, as a sandbox may
 
 	DataInterface    string          `json:"data_interface,omitempty"`
 	InheritedMemlock *uint64         `json:"inherited_memlock_bytes,omitempty"`
@@ -146,6 +145,15 @@ func notANodesDirectory(dir string) error {
 var errLostLinks = errors.New("this copy has lost the symbolic links below sys/ or their targets, as in a zip file or on Windows: " +
 	"unpack the selftest's archive with tar xf, on Linux or macOS")
 
+// hasLostLinks reports whether a recording had links below sys, and most are now missing or dangling. An edit breaks only a few.
+// A sandbox may show no links. Its recording then has no devices either, because the checks reach those only through links.
+func hasLostLinks(files fs.FS) bool {
+	whole, dangling := countLinks(files)
+	entries, _ := fs.ReadDir(files, "sys/devices") // a sandbox may lack it
+	hasDevices := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() && e.Name() != "system" })
+	return (hasDevices || dangling > 0) && whole <= dangling
+}
+
 // countLinks counts the symbolic links below sys that have a target, and those that have none.
 func countLinks(files fs.FS) (whole, dangling int) {
 	_ = fs.WalkDir(files, "sys", func(name string, e fs.DirEntry, err error) error { // it passes over what it cannot read
@@ -176,7 +184,7 @@ func replay(name string, files fs.FS) (*node.Node, Options, error) {
 	if err != nil {
 		return nil, Options{}, err
 	}
-	if whole, dangling := countLinks(files); !in.NoLinks && whole <= dangling { // an edit leaves only a few dangling
+	if hasLostLinks(files) {
 		return nil, Options{}, errLostLinks
 	}
 	return &node.Node{Name: name, Root: in.Replay(files), GPUs: in.GPUs, NoGPUs: in.NoGPUs, DataDirect: in.DataDirect}, in.options(), nil

@@ -31,7 +31,6 @@ type Recorder struct {
 	filter   Filter
 	resolved map[string]string   // paths below sys without links, by the path that was asked for; "" if there is none
 	contents map[string]fileData // by resolved path
-	hasLinks bool
 
 	mu       sync.Mutex
 	tree     *filetree.Tree // nil after Close
@@ -62,9 +61,6 @@ func (r *Recorder) IsFull() bool {
 	defer r.mu.Unlock()
 	return r.tooLarge
 }
-
-// HasLinks reports whether a link has been recorded.
-func (r *Recorder) HasLinks() bool { return r.hasLinks }
 
 func (r *Recorder) noteGap(err error) {
 	r.mu.Lock()
@@ -165,7 +161,6 @@ func (r *Recorder) resolveLast(name string, links int) string {
 		to, _ = filepath.Rel(path.Dir(name), target) // both are below sys
 	}
 	r.store(name, filetree.Link, []byte(to))
-	r.hasLinks = true
 	return r.resolve(target, links-1)
 }
 
