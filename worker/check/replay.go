@@ -148,9 +148,10 @@ var errLostLinks = errors.New("this copy has lost the symbolic links below sys/ 
 // hasLostLinks reports whether a recording had links below sys, and most are now missing or dangling. An edit breaks only a few.
 // A sandbox may show no links. Its recording then has no devices either, because the checks reach those only through links.
 func hasLostLinks(files fs.FS) bool {
+	const cpusAndClocks = "system" // the checks read this directory without following a link
 	whole, dangling := countLinks(files)
 	entries, _ := fs.ReadDir(files, "sys/devices") // a sandbox may lack it
-	hasDevices := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() && e.Name() != "system" })
+	hasDevices := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() && e.Name() != cpusAndClocks })
 	return (hasDevices || dangling > 0) && whole <= dangling
 }
 
