@@ -60,7 +60,7 @@ func checkTarget(t *testing.T, target string) error {
 }
 
 func TestManualLinks(t *testing.T) {
-	for _, name := range append(pages(t), filepath.Join(top, "CONTRIBUTING.md"), filepath.Join(top, "SECURITY.md")) {
+	for _, name := range append(pages(t), filepath.Join(top, "CHANGELOG.md"), filepath.Join(top, "CONTRIBUTING.md"), filepath.Join(top, "SECURITY.md")) {
 		for _, target := range linksOf(t, name) {
 			if err := checkTarget(t, target); err != nil {
 				t.Errorf("%s: %v", name, err)

@@ -60,10 +60,10 @@ func TestFilesOfReleases(t *testing.T) {
 	maps.Copy(fifth, fourth)
 	sixth := checks{"recording": checkStoredRecording} // TestRecordings has one of a GPU node
 	maps.Copy(sixth, fifth)
-	const oldest, newest = "89571d8", "bede2c93"
+	const oldest, newest = "89571d8", "669074dd"
 	releases := map[string]checks{
 		oldest: first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, "70a2eeae": fifth, "4ae88aaf": fifth,
-		"35fba721": fifth, "5659901d": fifth, "a5fd8815": fifth, "6c8af531": fifth, "6af551ee": fifth, newest: sixth,
+		"35fba721": fifth, "5659901d": fifth, "a5fd8815": fifth, "6c8af531": fifth, "6af551ee": fifth, "bede2c93": sixth, newest: sixth,
 	}
 	for release, checks := range releases {
 		for name, check := range checks {
@@ -298,7 +298,7 @@ func checkStoredHistory(t *testing.T, f releaseFiles) {
 	const name = "watch.jsonl.zst"
 	rounds := map[string]int{
 		"4f6211a": 7, "133c6168": 9, "9bd7c39f": 6, "70a2eeae": 8, "4ae88aaf": 6, "35fba721": 5, "5659901d": 6, "a5fd8815": 6, "6c8af531": 6,
-		"6af551ee": 7, "bede2c93": 6,
+		"6af551ee": 7, "bede2c93": 6, "669074dd": 7,
 	}[f.release]
 	count := 2 * rounds
 	stored := f.results(t, name, count)
@@ -375,7 +375,7 @@ func checkStoredSelftest(t *testing.T, f releaseFiles) {
 	}
 	counts := map[string]int{
 		"9bd7c39f": 16, "70a2eeae": 20, "4ae88aaf": 20, "35fba721": 20, "5659901d": 20, "a5fd8815": 20, "6c8af531": 20, "6af551ee": 20,
-		"bede2c93": 20,
+		"bede2c93": 20, "669074dd": 20,
 	}
 	f.results(t, "results.jsonl", counts[f.release])
 	f.run(t, exitOK, "report results.jsonl")
