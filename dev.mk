@@ -224,10 +224,6 @@ test-releases: $(RELEASES:%=.cache/releases/busbw-%) ## workers and coordinators
 	d=$$(mktemp -d); trap "rm -rf $$d" EXIT; git archive -o $$d/source.tar $* && tar -C $$d -xf $$d/source.tar && \
 	  go build -C $$d -ldflags '-w -X main.version=$*' -o $(CURDIR)/$@ ./cmd/busbw
 
-.PHONY: apidiff
-apidiff: ## the exported API of collectives and reports against that of each release
-	.ci/apidiff
-
 # Only the packages that have other code without cgo; the end-to-end tests cover the rest.
 NOCGO := $(E2E) ./rdma/... ./worker/...
 nocgo: ## the tests without cgo
@@ -512,7 +508,7 @@ map: ## renew the picture of the packages in docs/design.md
 
 help-all:
 	@awk -F ':.*## ' -v parts=' test-release $(PARTS) ' '/^[a-z0-9-]+:.*## / { g = index(parts, " " $$1 " ") ? 2 : \
-	  $$1 ~ /^(ci-.*|lint|apidiff|test-all)$$/ ? 1 : $$1 ~ /^test-/ ? 3 : $$1 ~ /^(bench-.*|scale|kernels|plan-proof)$$/ ? 4 : 5; \
+	  $$1 ~ /^(ci-.*|lint|test-all)$$/ ? 1 : $$1 ~ /^test-/ ? 3 : $$1 ~ /^(bench-.*|scale|kernels|plan-proof)$$/ ? 4 : 5; \
 	  row = sprintf("  %-21s %s\n", $$1, $$2); text[g] = $$1 == "test-release" ? row text[g] : text[g] row } \
 	  END { n = split("Test before a merge (bash .ci/run),Test before a release,Other tests,Measure,Generate and fetch", title, ","); \
 	  for (g = 1; g <= n; g++) printf "\n%s:\n%s", title[g], text[g] }' dev.mk
