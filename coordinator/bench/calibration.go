@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"busbw/collectives"
 	"busbw/coordinator/launch"
@@ -264,7 +265,7 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 	least, where := 0.0, 0
 	for i, n := range nodes {
 		if n.LineGBps == nil {
-			return []string{fmt.Sprintf("NIC line rate: node %s does not know the speed of %q, "+
+			return []string{fmt.Sprintf("NIC line rate: node %s knows no physical speed of %q, "+
 				"so results between nodes have no ceiling", b.Nodes[i].Host, n.Iface)}
 		}
 		if least == 0 || *n.LineGBps < least {
@@ -277,6 +278,20 @@ func (b *Bench) setWireLimit(nodes []launch.OpenReply, replies []launch.LimitsRe
 	b.machine.Line = lowestRate(rates)
 	how := nodes[where].Iface + slowestOn(b.Nodes, nodes, func(n launch.OpenReply) float64 { return *n.LineGBps })
 	return []string{"NIC line rate: " + b.describeLineRate(rates, least, how)}
+}
+
+// dropExceededSpeed removes the line rate from a result over TCP that exceeds it. A hypervisor can emulate a physical NIC, whose
+// speed is then only nominal, and must not make the result invalid.
+func dropExceededSpeed(res *record.Result) {
+	if res.Limit == nil || !res.Limit.IsLineRate() {
+		return
+	}
+	measured := record.MergeLaunches([]record.Result{*res})
+	if share, _ := measured.Share(); share > record.LimitTolerance {
+		res.Notes = append(slices.Clip(res.Notes),
+			"no line rate: the result exceeds the "+res.Limit.How+", which is only nominal if the interface is virtual")
+		res.Limit = nil
+	}
 }
 
 // setRDMAWireLimit is setWireLimit for RDMA ports. It counts payload only.

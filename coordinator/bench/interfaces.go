@@ -52,7 +52,10 @@ func (b *Bench) SlowerInterface() string {
 	usedGBps, fasterGBps, exact := math.Inf(1), math.Inf(1), false
 	for i, s := range spares {
 		used, faster = textfmt.AppendUnique(used, b.opened[i].Iface), textfmt.AppendUnique(faster, s.Iface)
-		usedGBps, fasterGBps = min(usedGBps, *b.opened[i].LineGBps), min(fasterGBps, s.LineGBps)
+		fasterGBps = min(fasterGBps, s.LineGBps)
+		if rate := b.opened[i].LineGBps; rate != nil {
+			usedGBps = min(usedGBps, *rate)
+		}
 		exact = exact || s.IsPrefix
 	}
 	names, how := textfmt.Clean(strings.Join(faster, ","), 200), "--iface "
@@ -62,8 +65,12 @@ func (b *Bench) SlowerInterface() string {
 	if b.req.env().SocketIfname != "" { // it overrides the flag
 		how = ncclenv.SocketIfnameName + "="
 	}
-	return fmt.Sprintf("TCP uses %s (%.4g Gb/s), but all nodes have a faster interface (%.4g Gb/s): measure it with %s%s",
-		textfmt.Clean(strings.Join(used, "/"), 200), 8*usedGBps, 8*fasterGBps, how, textfmt.ShellQuote(names))
+	usedRate := "virtual"
+	if !math.IsInf(usedGBps, 1) {
+		usedRate = fmt.Sprintf("%.4g Gb/s", 8*usedGBps)
+	}
+	return fmt.Sprintf("TCP uses %s (%s), but all nodes have a faster interface (%.4g Gb/s): measure it with %s%s",
+		textfmt.Clean(strings.Join(used, "/"), 200), usedRate, 8*fasterGBps, how, textfmt.ShellQuote(names))
 }
 
 // fastestSpares returns a faster interface for each node, or nil if a node has none. It prefers a name that all have.
@@ -80,7 +87,7 @@ func fastestSpares(nodes []launch.OpenReply) (spares []launch.SpareInterface) {
 	}
 	for _, n := range nodes {
 		usable := sliceutil.Filter(n.Faster, func(s launch.SpareInterface) bool { return !isPrivate[s.Addr] })
-		if len(usable) == 0 || n.LineGBps == nil {
+		if len(usable) == 0 {
 			return nil
 		}
 		spares = append(spares, slices.MaxFunc(usable, func(a, b launch.SpareInterface) int {

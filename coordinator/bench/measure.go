@@ -49,6 +49,9 @@ func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 		}
 		b.setSocketLimit(c, &res)
 	}
+	if !c.nccl && b.verbs == nil {
+		dropExceededSpeed(&res)
+	}
 	if err := b.remeasureLimits(ctx, c, &res); err != nil {
 		return res, err
 	}

@@ -169,12 +169,7 @@ func (b *Bench) setSocketLimit(c Case, res *record.Result) {
 	m.WireHow, m.Line = "speed that the kernel reports for "+names, b.ncclSockets.Narrowed
 	m.Ports = 0
 	res.Limit = b.limitOn(m, c)
-	measured := record.MergeLaunches([]record.Result{*res})
-	if share, _ := measured.Share(); share > record.LimitTolerance { // that must not make the result invalid
-		res.Limit = nil
-		res.Notes = append(slices.Clip(res.Notes),
-			"no line rate: the result exceeds the speed of "+names+", which is only nominal if the interface is virtual")
-	}
+	dropExceededSpeed(res)
 }
 
 // sharedGPUReason returns a message if two ranks of a group share a GPU, which NCCL refuses, and "" otherwise.

@@ -68,7 +68,7 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	}
 	c.Propose(conclusion.StepAdvice, next)
 	if a.disqualified {
-		c.Verdict, c.Data = record.Fail, "FAILED with "+name+": disqualified, regardless of speed"
+		c.Verdict, c.Data = record.Fail, disqualifiedText(name, a.Why)
 	}
 }
 

@@ -81,13 +81,18 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	c.Note = joinClauses(c.Note, t.resumeNote)
 	// A setting may be meant to change the link, so that is no gap.
 	c.Note = joinClauses(c.Note, textfmt.Some(sliceutil.Map(t.carriers, func(change carrierChange) string { return change.text })))
-	if len(out) > 0 {
-		c.Verdict, c.Data = record.Fail, "FAILED with "+textfmt.List(out, 3)+": disqualified, regardless of speed"
+	if first := slices.IndexFunc(t.Settings, func(s Tried) bool { return s.Out != "" }); first >= 0 {
+		c.Verdict, c.Data = record.Fail, disqualifiedText(textfmt.List(out, 3), t.Settings[first].Why)
 	}
 	if t.Incomplete != "" {
 		c.MarkIncomplete(t.Incomplete)
 	}
 	return c
+}
+
+// disqualifiedText says which settings are disqualified, and why the first one is.
+func disqualifiedText(settings, why string) string {
+	return joinClauses("FAILED with "+settings+": disqualified, regardless of speed", textfmt.SanitizeText(why))
 }
 
 // addErrorCause names the first known cause of a failure. Its remedy is the next step, unless the sweep could compare settings.

@@ -13,14 +13,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textio"
@@ -313,17 +311,3 @@ const MaxFileBytes = 4 << 20
 
 // MaxSensors bounds the number of sensors that are read. No real machine comes close.
 const MaxSensors = 1024
-
-// LineRate returns the speed of an interface in GB/s, converted from the Mbit/s of /sys/class/net/*/speed
-// (Documentation/ABI/testing/sysfs-class-net). It returns nil if the speed is unknown, as for virtual interfaces.
-func LineRate(root fs.FS, iface string) *float64 {
-	if iface == "" {
-		return nil
-	}
-	mbit, err := strconv.ParseFloat(rdma.ReadAttr(root, "sys/class/net/"+iface, "speed"), 64)
-	if err != nil || mbit <= 0 {
-		return nil
-	}
-	gb := mbit / 8 / 1000
-	return &gb
-}

@@ -24,19 +24,30 @@ func onlyInterface() string {
 	return choice.Iface
 }
 
+// sparesFor returns the interfaces that are faster than those in use. If these have no line rate, it goes by the speed that they
+// claim, so that a pod on a veth learns of its fast port.
+func (r *runner) sparesFor(reply *launch.OpenReply) []launch.SpareInterface {
+	usedGBps := node.ClaimedRate(r.root, reply.Iface)
+	if reply.LineGBps != nil {
+		usedGBps = *reply.LineGBps
+	}
+	if usedGBps == 0 {
+		return nil
+	}
+	ifs, _ := cluster.Interfaces() // only for a note
+	return fasterInterfaces(r.root, ifs, usedGBps)
+}
+
 // fasterInterfaces returns the interfaces that other nodes could use, and whose line rate exceeds that of the used ones.
-func fasterInterfaces(root fs.FS, ifs []cluster.Interface, used []string, usedGBps float64) (faster []launch.SpareInterface) {
+func fasterInterfaces(root fs.FS, ifs []cluster.Interface, usedGBps float64) (faster []launch.SpareInterface) {
 	choice, err := cluster.Pick(ifs, cluster.AddrPreference{}) // without local bridges and tunnels
 	if err != nil {
 		return nil
 	}
 	usable := append([]cluster.DataAddr{choice.DataAddr}, choice.Others...)
-	// A veth pair, such as cilium_host, claims 10 Gb/s. It leads to other nodes only from inside a container.
-	isVirtual := func(i cluster.Interface) bool { return i.Kind == "virtual" }
-	inContainer := slices.ContainsFunc(ifs, func(i cluster.Interface) bool { return isVirtual(i) && slices.Contains(used, i.Name) })
 	for _, i := range ifs {
 		at := slices.IndexFunc(usable, func(d cluster.DataAddr) bool { return d.Iface == i.Name })
-		if at < 0 || isVirtual(i) && !inContainer {
+		if at < 0 {
 			continue
 		}
 		if rate := node.LineRate(root, i.Name); rate != nil && *rate > usedGBps {

@@ -19,7 +19,7 @@ func TestFasterInterfaces(t *testing.T) {
 		addr := netip.PrefixFrom(netip.AddrFrom4([4]byte{10, byte(i), 0, 1}), 24)
 		ifs = append(ifs, cluster.Interface{Name: x.name, Kind: x.kind, Up: true, Addrs: []netip.Prefix{addr}})
 	}
-	got := fasterInterfaces(root, ifs, []string{"eno1"}, 0.125)
+	got := fasterInterfaces(root, ifs, 0.125)
 	if len(got) != 1 || got[0].Iface != "ib1" || got[0].LineGBps != 12.5 || !got[0].IsPrefix {
 		t.Errorf("got %#v, want only ib1 at 12.5 GB/s, as a prefix of ib10", got)
 	}

@@ -55,9 +55,8 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 	}
 	if reply.LineGBps != nil {
 		reply.Narrowed = r.narrowedRate(reply.Iface)
-		ifs, _ := cluster.Interfaces() // only for a note
-		reply.Faster = fasterInterfaces(r.root, ifs, strings.Split(reply.Iface, ","), *reply.LineGBps)
 	}
+	reply.Faster = r.sparesFor(&reply)
 	if b.GPUs {
 		reply.GPUs = r.findGPUs()
 	} else if b.LinkGPU != nil {

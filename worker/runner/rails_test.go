@@ -291,7 +291,7 @@ func TestVariableSelectsThePortsOfNCCL(t *testing.T) {
 }
 
 func TestDescriptionOfAPort(t *testing.T) {
-	r := &runner{root: fstest.MapFS{"sys/class/net/eth0/speed": {Data: []byte("10000")}}}
+	r := &runner{root: fstest.MapFS{"sys/class/net/eth0/speed": {Data: []byte("10000")}, "sys/class/net/eth0/device": {}}}
 	for _, c := range []struct {
 		rule, pci, netdev, version string
 		gbps                       float64

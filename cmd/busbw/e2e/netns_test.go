@@ -365,9 +365,8 @@ func TestPairsFindATinyLink(t *testing.T) {
 	}
 }
 
-// Between machines, the limit is the NIC's rate and not memory bandwidth. veth reports 10 Gb/s.
-// Beside parallel tests, the measured memory bandwidth can be lower than that.
-func TestNICLimitsARunBetweenNodes(t *testing.T) {
+// A veth claims 10 Gb/s, whatever it carries.
+func TestVethIsNoCeiling(t *testing.T) {
 	f := newFabric(t, make([]string, 3))
 	join := f.workers(t, 1)
 	cmd, out, errs := clitest.Command(t, append([]string{"run", "--scope", "global", "--op", "broadcast", "--sizes", "1M", "-n", "3"}, join...)...)
@@ -376,8 +375,8 @@ func TestNICLimitsARunBetweenNodes(t *testing.T) {
 		t.Fatalf("%v\n%s\n%s", err, out, errs)
 	}
 	for _, r := range clitest.Results(t, cmd.Dir) {
-		if r.Limit == nil || r.Limit.Name != "NIC line rate" || r.Limit.GBps != 1.25 {
-			t.Errorf("%s: limit %+v, want a NIC line rate of 1.25 GB/s", r.Op, r.Limit)
+		if r.Limit != nil && r.Limit.IsLineRate() {
+			t.Errorf("%s: limit %+v, expected no line rate", r.Op, r.Limit)
 		}
 	}
 }

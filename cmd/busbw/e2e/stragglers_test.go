@@ -95,8 +95,7 @@ func (f *fabric) findings(t *testing.T, join []string) string {
 	}
 	_, end, _ := strings.Cut(out.String(), "\nfindings ")
 	end, _, _ = strings.Cut(end, "\nnext ")
-	const shaped = `^the network reaches only [^;]*; ` // true of these links, which tc limits far below their line rate
-	return regexp.MustCompile(shaped).ReplaceAllString(strings.Join(strings.Fields(end), " "), "")
+	return strings.Join(strings.Fields(end), " ")
 }
 
 // TestRunNamesStraggler slows one port, or none, and checks that a run names it (make test-behind).
