@@ -18,22 +18,17 @@ import (
 
 // exitError returns what a command returns after it has shown its conclusion. end is the error that ended it early, if any.
 func exitError(c *conclusion.Conclusion, end error) error {
-	if end == nil && !c.OK() {
-		return errFound
-	}
-	if end != nil && strings.Contains(textfmt.SanitizeText(c.Nodes), end.Error()) {
+	switch {
+	case end != nil && strings.Contains(textfmt.SanitizeText(c.Nodes), end.Error()):
 		return concludedError{end}
+	case end != nil:
+		return end
+	case c.Failed() || c.Unverified:
+		return errFound
+	case c.Incomplete: // it has found no fault, but cannot tell that there is none
+		return concludedError{errors.New(textfmt.SanitizeText(cmp.Or(c.Nodes, c.Unjudged)))}
 	}
-	return end
-}
-
-// measuredExitError is exitError for a command that has measured. If it is incomplete, it could not do its task, and has found
-// nothing.
-func measuredExitError(c *conclusion.Conclusion, end error) error {
-	if end == nil && c.Incomplete && !c.Failed() {
-		return concludedError{errors.New(textfmt.SanitizeText("not judged: " + c.Unjudged))}
-	}
-	return exitError(c, end)
+	return nil
 }
 
 // A concludedError has been printed in full as part of a conclusion.

@@ -568,7 +568,7 @@ func TestLiveCommandsNameTheirGaps(t *testing.T) {
 	}{
 		"run over TCP":            {simulateRun("--scope cross --sizes 1M"), losesRDMA(0), "report", exitOK, exitOK, "RDMA ports"},
 		"run without a scope":     {simulateRun("--scope intra,cross --sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, "scope cross"},
-		"run without a bandwidth": {simulateRun("--scope cross --sizes 1M --min 1"), oneNode, "report", exitFail, exitFound, "--min 1"},
+		"run without a bandwidth": {simulateRun("--scope cross --sizes 1M --min 1"), oneNode, "report", exitFail, exitFail, "--min 1"},
 		"run of default scopes":   {simulateRun("--sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, ""},
 		"soak with --min":         {simulateRun("--scope intra --sizes 4M --soak 3m --min 100"), nil, "report", exitOK, exitOK, ""},
 		"pairs by a profile":      {simulateH100Pairs, nil, "pairs --from", exitOK, exitOK, ""},

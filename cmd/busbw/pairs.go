@@ -151,7 +151,7 @@ func (f *pairFlags) run(ctx context.Context, out io.Writer, s measure.Setup) err
 		end = errors.New("interrupted: the report covers only the completed measurements")
 	}
 	c, err := f.show(out, []verdict.PairTable{judged})
-	return measuredExitError(c, errors.Join(err, end))
+	return exitError(c, errors.Join(err, end))
 }
 
 func (f *pairFlags) pairJudge() *verdict.PairJudge {

@@ -226,7 +226,7 @@ func checkStoredAcceptance(t *testing.T, f releaseFiles) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if out := f.run(t, exitFound, "report killed"); !strings.Contains(out, "INCOMPLETE: the acceptance has not stored a verdict") {
+	if out := f.run(t, exitFail, "report killed"); !strings.Contains(out, "INCOMPLETE: the acceptance has not stored a verdict") {
 		t.Errorf("an acceptance without its report does not say so:\n%s", out)
 	}
 }

@@ -26,8 +26,8 @@ func TestADirectoryEndsAsItsSubdirectoriesDo(t *testing.T) {
 		from, without string
 		status        int
 	}{
-		{passed, "", exitOK}, {passed, "report.json", exitFound}, {failed, "", exitFound},
-		{"../../docs/examples/series", "", exitOK}, {"testdata/releases/6af551ee/sweep", "", exitFound},
+		{passed, "", exitOK}, {passed, "report.json", exitFail}, {failed, "", exitFound},
+		{"../../docs/examples/series", "", exitOK}, {"testdata/releases/6af551ee/sweep", "", exitFail},
 	}
 	for seed := range uint64(2 * len(kinds)) {
 		random := rand.New(rand.NewPCG(seed, 0))

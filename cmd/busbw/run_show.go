@@ -50,7 +50,7 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 	case end == nil && !v.Found && !record.HasWrongData(got.Results):
 		end = failed(got.Results)
 	}
-	return measuredExitError(&v.Conclusion, end)
+	return exitError(&v.Conclusion, end)
 }
 
 // forVerdict returns what the conclusion of the run needs from its flags.

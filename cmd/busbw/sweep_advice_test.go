@@ -191,7 +191,7 @@ func TestStoredSweepsGetSafeAdvice(t *testing.T) {
 		t.Fatalf("confirmations %q, expected one of the tuner file", confirmations)
 	}
 	manifest := textOfFile(t, "sweep/sweep.json")
-	for confirms, want := range map[string]int{`"confirms": true,`: exitFound, "": exitOK} {
+	for confirms, want := range map[string]int{`"confirms": true,`: exitFail, "": exitOK} {
 		clitest.WriteFile(t, "sweep/sweep.json", strings.Replace(manifest, `"confirms": true,`, confirms, 1))
 		for _, format := range []string{"table", "md", "html"} {
 			var out strings.Builder

@@ -46,6 +46,7 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 		v.Unreadable = loaded.Ends.Unreadable()
 		markEnd(c, v.Unreadable)
 	}
+	c.Unverified = accepted.Incomplete && !slices.ContainsFunc(loaded.Records, endsAcceptanceEarly)
 	if accepted.Failed() || !c.Failed() && c.Incomplete == accepted.Incomplete {
 		c.Propose(accepted.Step().Kind, accepted.Next)
 	}

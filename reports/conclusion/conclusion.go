@@ -35,7 +35,8 @@ type Conclusion struct {
 	Unjudged string `json:"not_judged,omitempty"` // what the command was asked to judge, and did not
 
 	Found      bool `json:"found,omitempty"`      // something is slow or gone; that is a failure, even if the verdict is Warn
-	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to
+	Incomplete bool `json:"incomplete,omitempty"` // the command did not measure all that it had to, or could not judge it
+	Unverified bool `json:"-"`                    // it is incomplete because an acceptance that ran to its end left nodes unverified
 	Slow       bool `json:"-"`                    // something looks slow, but that is not a failure
 
 	nextKind   StepKind

@@ -338,7 +338,7 @@ func pairsInterrupted(c *faultCluster) {
 	}
 	run.send(syscall.SIGINT)
 	run.expect(exitFail, "INCOMPLETE: interrupted")
-	c.startAlone("report p.jsonl.zst").expect(exitFound, "INCOMPLETE: interrupted")
+	c.startAlone("report p.jsonl.zst").expect(exitFail, "INCOMPLETE: interrupted")
 }
 
 // checkLists checks the node lists of an acceptance, and that busbw report agrees with them.
