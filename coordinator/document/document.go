@@ -5,15 +5,19 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
+	"github.com/goccy/go-yaml/lexer"
+	"github.com/goccy/go-yaml/parser"
+	"github.com/goccy/go-yaml/token"
 
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
@@ -46,23 +50,43 @@ func Decode(text []byte, into any) (err error) {
 	if err := checkLimits(text); err != nil {
 		return err
 	}
-	d := yaml.NewDecoder(bytes.NewReader(text), yaml.Strict())
-	var all, more any
-	if err := d.Decode(&all); errors.Is(err, io.EOF) {
-		return ErrEmpty
-	} else if err != nil {
+	file, err := parser.Parse(tokenize(text), 0)
+	if err != nil {
 		return errors.New(formatError(err, text))
 	}
-	if err := d.Decode(&more); !errors.Is(err, io.EOF) {
+	documents := slices.DeleteFunc(file.Docs, func(d *ast.DocumentNode) bool { return d.Body == nil || d.Body.Type() == ast.DirectiveType })
+	if len(documents) == 0 {
+		return ErrEmpty
+	}
+	if len(documents) > 1 {
 		return errors.New("it holds more than one document")
+	}
+	var all any
+	if err := yaml.NodeToValue(documents[0].Body, &all, yaml.Strict()); err != nil {
+		return errors.New(formatError(err, text))
 	}
 	if err := checkType("", reflect.TypeOf(into), all); err != nil {
 		return err
 	}
-	if err := yaml.NewDecoder(bytes.NewReader(text), yaml.Strict()).Decode(into); err != nil {
+	if err := yaml.NodeToValue(documents[0].Body, into, yaml.Strict()); err != nil {
 		return errors.New(formatError(err, text))
 	}
 	return nil
+}
+
+// tokenize returns the tokens of a text. A number becomes text unless it has its shortest decimal form, because the
+// library would read 064 as 52, and turn the text 1.10 into 1.1. A numeric field parses text as a decimal number.
+func tokenize(text []byte) token.Tokens {
+	tokens := lexer.Tokenize(string(text))
+	for _, t := range tokens {
+		switch t.Type {
+		case token.IntegerType, token.BinaryIntegerType, token.OctetIntegerType, token.HexIntegerType, token.FloatType:
+			if n := token.ToNumber(t.Value); n == nil || fmt.Sprint(n.Value) != t.Value {
+				t.Type = token.StringType
+			}
+		}
+	}
+	return tokens
 }
 
 // firstBinaryByte returns the offset of the first byte that is not text, or -1.

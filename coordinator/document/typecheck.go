@@ -107,7 +107,7 @@ func hasUnmarshaler(t reflect.Type) bool {
 		p.Implements(reflect.TypeFor[yaml.InterfaceUnmarshaler]()) || t == reflect.TypeFor[yaml.MapSlice]()
 }
 
-// Number converts a YAML value to a number. The library decodes some numbers, such as 1e3, as strings.
+// Number converts a YAML value to a number. Some numbers, such as 1e3 and 064, are decoded as strings.
 func Number(v any) (float64, bool) {
 	switch v := v.(type) {
 	case int64:
