@@ -2,6 +2,7 @@ package textio
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
 	"busbw/reports/lazyregexp"
@@ -89,8 +90,12 @@ func hasOnlyDecimalCommas(t string) bool {
 		return false
 	}
 	for w := range strings.FieldsSeq(t) {
-		a, b, comma := strings.Cut(strings.Trim(w, `"`), ",")
-		if comma && (a == "" || b == "" || !isDigit(a[len(a)-1]) || strings.Trim(b, "0123456789") != "") {
+		w = strings.Trim(w, `"`)
+		a, b, comma := strings.Cut(w, ",")
+		endsInDecimals := a != "" && b != "" && isDigit(a[len(a)-1]) && strings.Trim(b, "0123456789") == ""
+		number, _ := CutRate(w)
+		isInNumber := isNumeric(number) && !strings.Contains(w[len(number):], ",")
+		if comma && !endsInDecimals && !isInNumber {
 			return false
 		}
 	}
@@ -124,6 +129,34 @@ func (f Form) rows(lines []line) []row {
 		rows = append(rows, row{Row{lines[at].n, f.Cells(t)}, at, remark})
 	}
 	return rows
+}
+
+// joinRates makes one cell of a number and the unit that follows it after a blank, unless the units have a column.
+func joinRates(rows []row) {
+	isUnitHeader := func(c string) bool { return strings.HasSuffix(strings.TrimSuffix(strings.ToLower(c), "s"), "unit") }
+	for i := range rows {
+		cells := rows[i].Cells
+		if slices.ContainsFunc(cells, isUnitHeader) {
+			return
+		}
+		joined := cells[:0]
+		for _, c := range cells {
+			last := len(joined) - 1
+			if last >= 0 && c != "" && !isDigit(c[0]) && rateCell.MatchString(c) && isNumeric(joined[last]) {
+				joined[last] += " " + c
+				continue
+			}
+			joined = append(joined, c)
+		}
+		rows[i].Cells = joined
+	}
+}
+
+// isNumeric reports whether a cell is a number with either decimal mark.
+func isNumeric(c string) bool {
+	_, withPoint := Form{}.Number(c)
+	_, withComma := Form{Comma: true}.Number(c)
+	return withPoint || withComma
 }
 
 const maxInCell = 10 // lines of one quoted cell

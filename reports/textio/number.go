@@ -3,8 +3,11 @@ package textio
 import (
 	"fmt"
 	"math"
+	"net/netip"
 	"strconv"
 	"strings"
+
+	"busbw/reports/lazyregexp"
 )
 
 // Number parses a cell. ok is false if it is not a number, or has a unit.
@@ -43,6 +46,59 @@ func (f Form) Number(c string) (v float64, ok bool) {
 	return v, err == nil && !math.IsInf(v, 0)
 }
 
+const ratePattern = `[kmg]i?(?:b|bits?|bytes?)(?: ?/ ?s(?:ec)?|ps)`
+
+var (
+	rateAfterNumber = lazyregexp.New(`(?i)^(.*?[\d.]) *[(\[]?(` + ratePattern + `)\b`)
+	rateCell        = lazyregexp.New(`(?i)^` + ratePattern + `$`)
+)
+
+// CutRate splits a cell such as "45,6 GB/s" into the text of its number and its unit. A cell without a unit of
+// bandwidth is returned whole.
+func CutRate(cell string) (number, unit string) {
+	if !strings.ContainsAny(cell, "sS") || !isDigit(cell[0]) && !strings.ContainsAny(cell[:1], "+-.,") {
+		return cell, "" // the usual case
+	}
+	m := rateAfterNumber.FindStringSubmatch(cell)
+	if m == nil {
+		return cell, ""
+	}
+	return m[1], strings.ReplaceAll(m[2], " ", "")
+}
+
+// IsValue reports whether a cell is a number, with or without a unit of bandwidth.
+func (f Form) IsValue(cell string) bool {
+	number, _ := CutRate(cell)
+	_, ok := f.Number(number)
+	return ok
+}
+
+// Normalize rewrites a value with a decimal point and without digit grouping. Any other cell is returned unchanged.
+func (f Form) Normalize(cell string) string {
+	number, _ := CutRate(cell)
+	if _, ok := f.Number(number); !ok || isAddress(number) {
+		return cell
+	}
+	return strings.Map(func(c rune) rune {
+		switch {
+		case c == ',' && f.Comma:
+			return '.'
+		case c == ',', c == '\'', c == ' ', c == '.' && f.Comma:
+			return -1
+		}
+		return c
+	}, number) + cell[len(number):]
+}
+
+// isAddress reports whether a cell is an IPv4 address, which may look like a grouped number.
+func isAddress(cell string) bool {
+	if strings.Count(cell, ".") != 3 {
+		return false
+	}
+	_, err := netip.ParseAddr(cell)
+	return err == nil
+}
+
 // unquoteNumber removes what spreadsheets put around a number that they store as text: '48.1 and ="48.1".
 func unquoteNumber(c string) string {
 	if len(c) < 2 || c[0] != '\'' && c[0] != '=' && !strings.HasPrefix(c, "’") {
@@ -78,7 +134,7 @@ func parsePlain(c string, decimal byte) (v float64, ok bool) {
 // endsInNumber reports whether a row ends in a number, possibly followed by a unit.
 func (f Form) endsInNumber(c []string) bool {
 	for _, last := range c[max(0, len(c)-2):] {
-		if _, ok := f.Number(last); ok {
+		if f.IsValue(last) {
 			return true
 		}
 	}
@@ -143,37 +199,24 @@ func (f *Form) detectDecimalMarkInTables(rows []row) (settled bool) {
 	return len(data) > 1 && f.detectDecimalMark(data) == nil
 }
 
-// decimalMark returns the decimal mark that a number implies: ',' or '.', '?' if it is ambiguous like 48,125, and 0
-// otherwise.
+// decimalMark returns the decimal mark that a value implies: ',' or '.', '?' if it is ambiguous like 48,125, and 0
+// otherwise. 1.048 has a decimal point unless other numbers have decimal commas.
 func decimalMark(c string) byte {
-	c = strings.TrimRight(strings.TrimLeft(c, "+-"), ",") // a trailing comma is punctuation
-	if strings.Trim(c, "0123456789,.") != "" {
-		return 0
-	}
-	commas, points := strings.Count(c, ","), strings.Count(c, ".")
+	c, _, _ = strings.Cut(c, "#")
+	c, _ = CutRate(strings.TrimRight(c, ", ")) // a trailing comma is punctuation
+	_, withPoint := Form{}.Number(c)
+	_, withComma := Form{Comma: true}.Number(c)
 	switch {
-	case commas == 0 && points == 0:
+	case isAddress(c):
 		return 0
-	case commas > 0 && points > 0:
-		if strings.LastIndexByte(c, ',') > strings.LastIndexByte(c, '.') {
-			return ','
-		}
-		return '.'
-	case commas > 1 && isGrouped(c, ","):
-		return '.'
-	case points > 1 && isGrouped(c, "."):
-		return ','
-	case commas+points > 1:
-		return 0 // an address, a version or a date
-	case points == 1:
-		if isGrouped(c, ".") {
-			return 0 // 1.048 has a decimal point unless other numbers have decimal commas
-		}
-		return '.'
-	case isGrouped(c, ","):
+	case withPoint && withComma && strings.Contains(c, ","):
 		return '?'
+	case withPoint == withComma:
+		return 0
+	case withComma:
+		return ','
 	}
-	return ','
+	return '.'
 }
 
 // isGrouped reports whether sep splits c into groups of three digits, as in 1,048,576.

@@ -31,6 +31,9 @@ func Tables(text []byte) ([]Table, error) {
 	lines := splitLines(string(text))
 	form := detectForm(lines)
 	rows := form.rows(lines)
+	if form.Sep == ' ' {
+		joinRates(rows)
+	}
 	if err := form.detectDecimalMark(rows); err != nil && !form.detectDecimalMarkInTables(rows) {
 		return nil, err
 	}
@@ -96,7 +99,7 @@ func (f Form) headerWidth(rows []row, i int) int {
 		return 0
 	}
 	for _, c := range h {
-		if _, ok := f.Number(c); ok || isTime(c) {
+		if f.IsValue(c) || isTime(c) {
 			return 0
 		}
 	}
@@ -110,7 +113,7 @@ func (f Form) headerWidth(rows []row, i int) int {
 }
 
 func (f Form) hasNumber(cells []string) bool {
-	return slices.ContainsFunc(cells, func(c string) bool { _, ok := f.Number(c); return ok })
+	return slices.ContainsFunc(cells, f.IsValue)
 }
 
 // headsFailures reports whether row i is followed by rows of failed tests, and then by a similar row with a number.

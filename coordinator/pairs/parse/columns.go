@@ -89,6 +89,9 @@ func (p *parser) parseHeaded(t *textio.Table) (known bool, err error) {
 	if err := checkMergedNodes(t, c); err != nil {
 		return true, err
 	}
+	if err := checkShiftedColumns(t, c); err != nil {
+		return true, err
+	}
 	return true, p.parseBandwidthColumns(t, c)
 }
 
@@ -156,8 +159,7 @@ func guessNodeColumns(t *textio.Table, c columns) (a, b int) {
 			if !slices.Contains(taken, i) && !slices.Contains(taken, j) &&
 				!slices.ContainsFunc(t.Rows, func(row textio.Row) bool {
 					x, y := row.Cells[i], row.Cells[j]
-					_, number := t.Number(x)
-					return number || x == "" || textio.NamePattern(x) != textio.NamePattern(y)
+					return t.IsValue(x) || x == "" || textio.NamePattern(x) != textio.NamePattern(y)
 				}) {
 				return i, j
 			}
@@ -316,7 +318,7 @@ func (p *parser) rowBandwidth(row textio.Row, c columns) (float64, bool) {
 // cellBandwidth returns the GB/s in a cell, or 0 for a failure. unit is the cell of the unit column, if any.
 func (p *parser) cellBandwidth(text, unit string) (float64, bool) {
 	text, _, _ = strings.Cut(text, "#")
-	bare := strings.ReplaceAll(strings.TrimSpace(text), " ", "")
+	bare := strings.TrimSpace(text)
 	if v, ok := p.form.Number(bare); ok && unit != "" {
 		if f, known := unitOf("x " + unit); known || timeColumn.MatchString(unit) {
 			return v * f, known && v >= 0

@@ -25,7 +25,6 @@ var (
 	matrixWord = lazyregexp.New(`(?i)matrix|P2P=|\(row\)|^running `)
 	fraction   = lazyregexp.New(`^\d*\.\d+$`)
 	lastNumber = lazyregexp.New(`\d+$`)
-	decimal    = lazyregexp.New(`(\d),(\d)`)
 	separators = strings.NewReplacer(",", " ", ";", " ", "|", " ", "\t", " ", "=", " ", "<->", " ", "->",
 		" ", "→", " ", "↔", " ", "–", " ", "<=>", " ", `"`, " ", "(", " ", ")", " ", "[", " ", "]", " ")
 )
@@ -54,6 +53,7 @@ func (p *parser) parseLine(n int, text string) error {
 	}
 	ok = ok && couldBePair(from, to, rest)
 	failed := (ok && gbps == 0) || (!ok && len(rest) > 0 && textio.IsFailure(rest[0]))
+	failed = failed && p.ambiguousNumber(body, rest, gbps) == "" // 45,0 is no failure
 	if p.expectsNodes() && failed && p.table("").looksLikeNodes(from, to) {
 		p.taken++
 		if err := p.addFailed(p.table(""), entry{from: from, to: to, rail: p.rail, annotation: strings.TrimSpace(remark)}); err != nil {
@@ -71,6 +71,9 @@ func (p *parser) parseLine(n int, text string) error {
 		p.passOver(n, text, f)
 		return nil
 	}
+	if number := p.ambiguousNumber(body, rest, gbps); number != "" && !p.isSummaryLine(body, from, to) {
+		return errAmbiguous(n, number)
+	}
 	return p.addLine(n, text, body, entry{from, to, gbps, p.rail, strings.TrimSpace(remark), endsWithFailure(rest)}, rest)
 }
 
@@ -84,16 +87,7 @@ func (p *parser) splitLine(n int, text string) (body, remark string, f []string)
 		_, body = textio.CutDate(body)
 	}
 	body = logStart.ReplaceAllString(body, "")
-	if p.form.Comma {
-		body = decimal.ReplaceAllString(body, "$1.$2")
-	}
-	for _, w := range strings.Fields(separators.Replace(body)) {
-		w = strings.TrimRight(w, ":")
-		if w != "" {
-			f = append(f, w)
-		}
-	}
-	return body, remark, f
+	return body, remark, p.words(body)
 }
 
 // passOver handles a line that is not a pair. It may be a title, and is reported if one of its words f is a bandwidth.
@@ -103,7 +97,7 @@ func (p *parser) passOver(n int, text string, f []string) {
 	}
 	p.takeTitle(text)
 	isBandwidth := func(w string) bool {
-		_, ok := p.parseGBps(w)
+		_, ok := p.wordGBps(w)
 		return ok
 	}
 	if !p.gpus && slices.ContainsFunc(f, isBandwidth) && !unitWord.MatchString(text) {
@@ -199,60 +193,6 @@ func unitOf(s string) (float64, bool) {
 	return f, true
 }
 
-// parseGBps parses a number with an optional unit, and returns GB/s.
-func (p *parser) parseGBps(s string) (float64, bool) {
-	if v, ok := p.form.Number(s); ok {
-		return v * p.unit, true
-	}
-	m := numberWithUnit.FindStringSubmatch(s)
-	if m == nil {
-		return 0, false
-	}
-	v, err := strconv.ParseFloat(m[1], 64)
-	if err != nil {
-		return 0, false
-	}
-	if m[2] == "" {
-		return v * p.unit, true
-	}
-	f, ok := unitOf("x " + m[2])
-	return v * f, ok
-}
-
-// pickBandwidth finds the bandwidth among the words after two nodes: the first number with a unit, else the first
-// with decimals, else the first.
-func (p *parser) pickBandwidth(f []string) (float64, bool) {
-	best, rank := 0.0, 0
-	for i, w := range f {
-		m := numberWithUnit.FindStringSubmatch(w)
-		if m == nil {
-			continue
-		}
-		v, ok := p.parseGBps(strings.Replace(w, ".", p.decimalMark(), 1))
-		k := 1 + stats.Bit(strings.Contains(w, "."))
-		if m[2] != "" && ok {
-			k = 3
-		} else if i+1 < len(f) {
-			if u, has := unitOf("x " + f[i+1]); has {
-				x, _ := strconv.ParseFloat(m[1], 64)
-				v, ok, k = x*u, true, 3
-			}
-		}
-		if ok && k > rank {
-			best, rank = v, k
-		}
-	}
-	return best, rank > 0
-}
-
-// decimalMark returns the decimal separator of the text.
-func (p *parser) decimalMark() string {
-	if p.form.Comma {
-		return ","
-	}
-	return "."
-}
-
 // endsWithFailure reports whether a line ends with a failure, rather than with a count such as "0 failed".
 func endsWithFailure(words []string) bool {
 	n := len(words)
@@ -269,9 +209,10 @@ func (p *parser) lineBandwidth(words, rest []string) (float64, bool) {
 		return v, true
 	}
 	if bus := afterLabel(words, "busbw"); bus != nil && afterLabel(words, "algbw") != nil {
-		return p.pickBandwidth(bus)
+		rest = bus
 	}
-	return p.pickBandwidth(rest)
+	gbps, at := p.pickBandwidth(rest)
+	return gbps, at >= 0
 }
 
 // afterLabel returns the number after label, and the next word, which may be its unit.
@@ -317,7 +258,7 @@ func parsePerftestRow(words []string) (gbps float64, ok bool) {
 func numbersIn(words []string) []float64 {
 	out := make([]float64, len(words))
 	for i, w := range words {
-		if v, err := strconv.ParseFloat(w, 64); err == nil && numberWithUnit.MatchString(w) {
+		if v, ok := (textio.Form{}).Number(w); ok && numberWithUnit.MatchString(w) {
 			out[i] = v
 		}
 	}

@@ -34,7 +34,7 @@ func (p *parser) keepValues(t *draft, a, b string, used float64, words []string)
 	}
 	row := valueRow{ends: [2]string{a, b}, used: used}
 	for _, w := range words {
-		v, ok := p.parseGBps(strings.Replace(w, ".", p.decimalMark(), 1))
+		v, ok := p.wordGBps(w)
 		if !ok {
 			return
 		}

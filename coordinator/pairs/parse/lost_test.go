@@ -20,7 +20,7 @@ func TestNodesWithLostValuesDoNotPass(t *testing.T) {
 		"a,b,busbw\n" + healthy + "gpu-01,gpu-04,#WERT!\n": {"gpu-01", "gpu-04"},
 		"a,b,rail0,rail1\n" + lose("$a,$b,48,$v", "#N/A"):  one,
 		healthy + lose(row, "#REF!"):                       one,
-		lose("$a,$b,48,$v", "#VALUE!"):                     one,
+		lose("$a,$b,48.0,$v", "#VALUE!"):                   one,
 		strings.ReplaceAll(matrix, "V", "#DIV/0!"):         one,
 		strings.ReplaceAll(matrix, "V", "#N/A"):            nil,
 		day("$a $b 48.0 $v.0", "", 24):                     one,

@@ -135,8 +135,7 @@ func (p *parser) stagedBefore(d *draft) *pairs.Table {
 func isExtraColumn(t *textio.Table, column int) bool {
 	name := t.Columns[column]
 	return name == "" || summaryName.MatchString(name) || !slices.ContainsFunc(t.Rows, func(r textio.Row) bool {
-		_, number := t.Number(r.Cells[column])
-		return number || strings.EqualFold(r.Cells[0], name) || textio.IsFailure(r.Cells[column])
+		return t.IsValue(r.Cells[column]) || strings.EqualFold(r.Cells[0], name) || textio.IsFailure(r.Cells[column])
 	})
 }
 

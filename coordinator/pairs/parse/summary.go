@@ -78,7 +78,7 @@ func isTotal(cell string) bool {
 func hasName(t *textio.Table, row textio.Row, c columns) bool {
 	words := 0
 	for _, text := range row.Cells {
-		if _, isNumber := t.Number(text); text != "" && !isNumber && !isTotal(text) {
+		if text != "" && !t.IsValue(text) && !isTotal(text) {
 			words++
 		}
 	}

@@ -226,18 +226,28 @@ func (p *parser) parseBlock(t *textio.Table) error {
 	for _, row := range t.Rows {
 		text := p.lines[row.Line-1]
 		if slices.ContainsFunc(t.Columns, func(c string) bool { return c == "time" || c == "index" }) && !t.HasHeader {
-			text = ""
-			for i, c := range row.Cells {
-				if t.Columns[i] == "" {
-					text += c + " "
-				}
-			}
+			text = unnamedCells(t, row, strings.Contains(text, `"`))
 		}
 		if err := p.parseLine(row.Line, text); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// unnamedCells returns the line of a row without the cells of named columns.
+func unnamedCells(t *textio.Table, row textio.Row, quoted bool) string {
+	var cells []string
+	for i, c := range row.Cells {
+		if t.Columns[i] != "" {
+			continue
+		}
+		if quoted && strings.IndexByte(c, t.Sep) >= 0 {
+			c = `"` + c + `"`
+		}
+		cells = append(cells, c)
+	}
+	return strings.Join(cells, string(t.Sep))
 }
 
 func (p *parser) skipLine(line int, text, why string) {

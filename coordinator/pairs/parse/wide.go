@@ -33,11 +33,7 @@ func takeDateHeader(t *textio.Table) {
 		return
 	}
 	names, next, last := t.Rows[0].Cells, t.Rows[1].Cells, len(t.Columns)-1
-	isNumber := func(cell string) bool {
-		_, ok := t.Number(cell)
-		return ok
-	}
-	if textio.IsDate(names[last]) && !textio.IsDate(next[last]) && !slices.ContainsFunc(names, isNumber) {
+	if textio.IsDate(names[last]) && !textio.IsDate(next[last]) && !slices.ContainsFunc(names, t.IsValue) {
 		t.Columns, t.Rows, t.HasHeader = names, t.Rows[1:], true
 	}
 }
