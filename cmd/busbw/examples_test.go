@@ -55,7 +55,7 @@ func markResults(t *testing.T, dir string) {
 		if err := os.Remove(name); err != nil {
 			return err
 		}
-		return writeResults(name, results)
+		return store.WriteFile(name, results)
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -73,12 +73,12 @@ communicator, an RDMA port or work request failed, or a limit of --profile was m
 	}
 	checkedFormatFlag(cmd, &format, render.Formats())
 	cmd.Flags().Lookup("format").Usage += "; except with table, the summary goes to standard error"
-	cmd.Flags().StringVarP(&output, "output", "o", output, "results file to write the records to")
+	cmd.Flags().StringVarP(&output, "output", "o", output, "new results file for the records; it is written whole or not at all")
 	profile.add(cmd.Flags(), profileUsage, statedNetwork)
 	return cmd
 }
 
-func importFiles(out, errs io.Writer, files []string, format, output string, profile *profile.Profile) (err error) {
+func importFiles(out, errs io.Writer, files []string, format, output string, profile *profile.Profile) error {
 	logs, leftOut, err := inputs.Expand(files) // before the output, which may be in one of the directories
 	for _, line := range leftOut {
 		warn(errs, []string{line})
@@ -88,14 +88,10 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 	}
 	im := importer{out: out, errs: errs, format: format, profile: profile}
 	if output != "" {
-		if im.stored.file, err = store.Create(output); err != nil {
+		if im.stored.file, err = store.NewDraft(output); err != nil {
 			return err
 		}
-		defer func() {
-			if cerr := im.stored.file.Close(); err == nil || errors.Is(err, errFound) && cerr != nil {
-				err = cerr
-			}
-		}()
+		defer im.stored.file.Close()
 	}
 	for _, name := range logs {
 		if err := im.read(name); err != nil {
@@ -104,6 +100,16 @@ func importFiles(out, errs io.Writer, files []string, format, output string, pro
 	}
 	if !im.ends.HasContent() {
 		return fmt.Errorf("%s: nothing to import", strings.Join(files, ", "))
+	}
+	if output == "" {
+		return im.show(files, "")
+	}
+	if im.ends.Unreadable() != nil { // the file would pass without that test
+		warn(errs, []string{output + " was not written, because a test could not be read"})
+		return im.show(files, "")
+	}
+	if err := im.stored.file.Commit(); err != nil {
+		return err
 	}
 	return im.show(files, output)
 }
@@ -145,7 +151,7 @@ func (im *importer) read(name string) error {
 	if text == nil {
 		return err
 	}
-	err = errors.Join(err, im.stored.flush(text))
+	err = errors.Join(err, im.stored.addEarlyFailure(text), im.stored.flush(text))
 	if im.format == fmtutil.JSONFormat { // it is read like a results file
 		text.Annotate(im.shown[im.first:])
 	}
@@ -157,9 +163,6 @@ func (im *importer) read(name string) error {
 		return err
 	}
 	warn(im.errs, text.Warnings)
-	if im.stored.file != nil && text.Records == 0 && text.Bad() {
-		warn(im.errs, []string{text.Name + " has no result, so the file of --output does not show its failure"})
-	}
 	im.ends.Add(text)
 	im.verdicts.Add(text.Attachments)
 	return err
@@ -197,7 +200,7 @@ func (im *importer) show(files []string, output string) error {
 
 // recordStore writes the records of --output. It holds back up to maxShown records, until the outcome of their log is known.
 type recordStore struct {
-	file    *store.Writer // nil without --output
+	file    *store.Draft // nil without --output
 	pending []record.Result
 }
 
@@ -212,6 +215,17 @@ func (s *recordStore) add(r record.Result) error {
 	}
 	s.pending = append(s.pending, r)
 	return nil
+}
+
+// addEarlyFailure adds a record for a job that failed before its first test.
+func (s *recordStore) addEarlyFailure(text *imports.Text) error {
+	var ends imports.Ends
+	ends.Add(text)
+	failure := ends.Failure(nil)
+	if text.Records > 0 || failure == "" {
+		return nil
+	}
+	return s.add(inputs.FailedLaunch(text.Name, failure))
 }
 
 // flush writes the pending records. text is their log, or nil if it has not ended yet.

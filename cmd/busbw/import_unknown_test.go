@@ -1,20 +1,9 @@
 package main
 
 import (
-	"io"
-	"path/filepath"
 	"strings"
 	"testing"
 )
-
-func TestImportSaysWhichFailureItCannotStore(t *testing.T) {
-	var errs strings.Builder
-	logs := []string{writeLog(t, allReduceLog(loggedH100, 480, "")), writeLog(t, "n1: Test CUDA failure common.cu:1 'something new'\n")}
-	_ = importFiles(io.Discard, &errs, logs, "table", filepath.Join(t.TempDir(), "out.jsonl"), nil)
-	if strings.Count(errs.String(), "does not show its failure") != 1 {
-		t.Errorf("got %q", errs.String())
-	}
-}
 
 func TestAnUnknownFailureLeadsToTheSelftestOfItsNode(t *testing.T) {
 	whole := allReduceLog(loggedH100, 300, "Using network IB", "Using network IB")

@@ -53,7 +53,8 @@ make install include the pages.`,
 
 // writeManPages writes the pages of a command and all of its subcommands.
 func writeManPages(c *cobra.Command, dir string) error {
-	if err := atomicfile.Replace(filepath.Join(dir, manName(c)+".1"), atomicfile.Text(manPage(c))); err != nil {
+	kind := atomicfile.KindByHead("a manual page of busbw", `^\.TH BUSBW\S* 1 "" "busbw `)
+	if err := atomicfile.Replace(filepath.Join(dir, manName(c)+".1"), kind, atomicfile.Text(manPage(c))); err != nil {
 		return err
 	}
 	for _, sub := range c.Commands() {

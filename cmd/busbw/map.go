@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -166,7 +165,7 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 	}
 	kept, changes, err := f.save(now, nodes, errs)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w; use --output to store the map elsewhere", err)
 	}
 	wrong := slices.DeleteFunc(cables.Miswired(now), func(x record.Finding) bool { return x.Verdict != record.Fail })
 	wrong = slices.Concat(wrong, cables.Slow(now), ofFabric, cables.Missing(now), cables.Unnamed(now))
@@ -176,17 +175,11 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 // save writes the map with what it keeps of the previous one, and returns it and the changes.
 func (f *mapFlags) save(now []cables.Cable, nodes []record.Topology, errs io.Writer,
 ) (kept []cables.Cable, changes []cables.Change, err error) {
-	text, warnings, err := textio.ReadNames(f.file, cables.MaxFileBytes)
-	warn(errs, warnings)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		kept = now
-	case err != nil:
-		return nil, nil, err
-	default:
-		before, err := cables.ParseCSV(text, f.file)
+	kept = now
+	if _, err := os.Stat(f.file); err == nil && !atomicfile.IsStream(f.file) {
+		before, err := f.readPrevious(errs)
 		if err != nil {
-			return nil, nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
+			return nil, nil, err
 		}
 		var hasNews bool
 		now = cables.KeepNames(before, now, nodes)
@@ -195,14 +188,29 @@ func (f *mapFlags) save(now []cables.Cable, nodes []record.Topology, errs io.Wri
 		if len(changes) == 0 && !hasNews {
 			return kept, nil, nil
 		}
-		if err := atomicfile.Replace(f.file+".old", func(w io.Writer) error { return copyFile(w, f.file) }); err != nil {
-			return nil, nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
+		if err := atomicfile.Replace(f.file+".old", mapKind(), func(w io.Writer) error { return copyFile(w, f.file) }); err != nil {
+			return nil, nil, err
 		}
 	}
-	if err := atomicfile.Replace(f.file, func(w io.Writer) error { return cables.WriteCSV(w, kept) }); err != nil {
-		return nil, nil, fmt.Errorf("%w; use --output to store the map elsewhere", err)
+	return kept, changes, atomicfile.Replace(f.file, mapKind(), func(w io.Writer) error { return cables.WriteCSV(w, kept) })
+}
+
+// readPrevious reads the map that the new one replaces.
+func (f *mapFlags) readPrevious(errs io.Writer) ([]cables.Cable, error) {
+	text, warnings, err := textio.ReadNames(f.file, cables.MaxFileBytes)
+	warn(errs, warnings)
+	if err != nil {
+		return nil, err
 	}
-	return kept, changes, nil
+	before, err := cables.ParseCSV(text, f.file)
+	return before, cmp.Or(err, atomicfile.Check(f.file, mapKind()))
+}
+
+func mapKind() atomicfile.Kind {
+	return atomicfile.Kind{Name: "a cable map", Matches: func(path string) bool {
+		text, _, err := textio.ReadNames(path, cables.MaxFileBytes)
+		return err == nil && cables.IsMap(text)
+	}}
 }
 
 func copyFile(w io.Writer, name string) error {

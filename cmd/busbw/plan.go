@@ -343,24 +343,9 @@ func (f *planFlags) show(out, errs io.Writer, report *plan.Report) error {
 	if f.output == "" {
 		return nil
 	}
-	if err := writeResults(f.output, report.Records(origin)); err != nil {
+	if err := store.WriteFile(f.output, report.Records(origin)); err != nil {
 		return err
 	}
 	fmt.Fprintf(errs, "%s kept in %s\n", textfmt.Count(report.Len(), "prediction"), f.output)
-	return nil
-}
-
-// writeResults writes records to a new file.
-func writeResults(name string, records []record.Result) (err error) {
-	w, err := store.Create(name)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, w.Close()) }()
-	for _, r := range records {
-		if err := w.Write(r); err != nil {
-			return err
-		}
-	}
 	return nil
 }

@@ -31,8 +31,9 @@ command, ranks, nodes, best busbw and wrong data. Sweeps and acceptances follow.
 continues it. "running" means that a command is writing the file, and
 "unfinished" that it was killed.
 
-index.json in the directory is only a cache and may be deleted at any time.
-prune and archive do not touch sweeps, acceptances and running files.`,
+.busbw-index.json in the directory is only a cache and may be deleted at any
+time. prune and archive do not touch sweeps, acceptances, running files and the
+files of other programs.`,
 		Example: `  busbw results
   busbw results show 3f2a1b9c                # a prefix of a run id or file name
   busbw results show acceptance/20261130-101500-3f2a
@@ -104,7 +105,8 @@ func pruneCommand(dir *string) *cobra.Command {
 		Use:   "prune",
 		Short: "Delete old results files",
 		Long: `Delete all results files but the newest --keep, or those older than --older.
-With both flags, a file must meet both conditions. Unreadable files are kept.`,
+With both flags, a file must meet both conditions. Files that are unreadable or hold no
+results of busbw are kept, and do not count towards --keep.`,
 		Example: "  busbw results prune --keep 20 --dry-run\n  busbw results prune --older 720h --keep 10",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

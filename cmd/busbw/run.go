@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -184,8 +186,13 @@ func (f *runFlags) valid() error {
 	if f.Repeat > 0 && len(f.Counts) > 1 {
 		return errors.New("--soak and -N 0 repeat on one set of nodes: give --nodes one number")
 	}
+	if f.trace != "" && filepath.Clean(f.trace) == filepath.Clean(f.Output) {
+		return fmt.Errorf("--trace and --output are both %s: choose two names", f.trace)
+	}
 	return f.checkPlacement(f.Request)
 }
+
+var errNothingTraced = errors.New("nothing was traced")
 
 // withTrace calls do and meanwhile writes a trace of every case of req to path. If path is "", it only calls do.
 func withTrace(path string, req *bench.Request, errs io.Writer, do func()) error {
@@ -194,19 +201,26 @@ func withTrace(path string, req *bench.Request, errs io.Writer, do func()) error
 		return nil
 	}
 	n := 0
-	err := atomicfile.Replace(path, func(w io.Writer) error {
+	err := atomicfile.Replace(path, atomicfile.KindByHead("a trace of busbw", render.TraceHead), func(w io.Writer) error {
 		t := render.NewTraceWriter(w)
 		req.Trace = func(l record.Timeline) error {
 			n++
 			return t.Write(l)
 		}
 		do()
+		if n == 0 {
+			return errNothingTraced
+		}
 		return t.Close()
 	})
-	if err != nil {
+	switch {
+	case errors.Is(err, errNothingTraced):
+		fmt.Fprintf(errs, "busbw: note: %v, so %s was not written\n", errNothingTraced, path)
+	case errors.Is(err, fs.ErrExist):
+		return fmt.Errorf("--trace: %w; choose another name", err)
+	case err != nil:
 		return fmt.Errorf("--trace: %w", err)
-	}
-	if n > 0 {
+	default:
 		fmt.Fprintf(errs, "%s in %s: open it in Perfetto (ui.perfetto.dev) or chrome://tracing\n",
 			textfmt.Count(n, "traced operation"), path)
 	}

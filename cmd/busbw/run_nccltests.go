@@ -105,7 +105,7 @@ func (f *runFlags) writeJSONReports(errs io.Writer, results []record.Result) err
 			path = strings.TrimSuffix(path, jsonSuffix) + "." + test.Name() + jsonSuffix
 		}
 		path = unusedName(path)
-		if err := atomicfile.Replace(path, func(w io.Writer) error { return test.WriteJSON(w, os.Args) }); err != nil {
+		if err := atomicfile.Create(path, func(w io.Writer) error { return test.WriteJSON(w, os.Args) }); err != nil {
 			return fmt.Errorf("-J: %w", err)
 		}
 		terminal.Notice(errs, "JSON report of "+test.Name()+" in "+path)

@@ -108,10 +108,10 @@ func concludeSelftest(out io.Writer, r *selftest.Report) error {
 		return r.Ended
 	}
 	path := r.ArchiveName()
-	if here := atomicfile.Replace(path, r.WriteArchive); here != nil {
+	if here := atomicfile.Create(path, r.WriteArchive); here != nil {
 		path = filepath.Join(os.TempDir(), path)
 		r.Missing = append(r.Missing, "the archive is not in the current directory: "+here.Error())
-		if err := atomicfile.Replace(path, r.WriteArchive); err != nil {
+		if err := atomicfile.Create(path, r.WriteArchive); err != nil {
 			return errors.Join(r.WriteConclusion(out, ""), here, err)
 		}
 	}

@@ -114,6 +114,7 @@ fails and a variant cures that.`,
 }
 
 func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
+	given := givenTestFlags(cmd.Flags())
 	if f.resume != "" {
 		if err := f.loadResumed(cmd.Flags()); err != nil {
 			return err
@@ -134,6 +135,9 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 	}
 	f.Margin = margin
 	if err := f.plan(cmd.Flags()); err != nil {
+		return usageError{err}
+	}
+	if err := f.checkSameTests(given); err != nil {
 		return usageError{err}
 	}
 	hasStoredRanks := f.Resume && !f.cluster.onlyTask

@@ -14,10 +14,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// nextMatrixName is the file in a sweep's directory with the variants of its follow-up. Flags could express neither
-// the baseline of a matrix nor a value with a comma.
-const nextMatrixName = "next.yaml"
-
 // followUp returns the sweep that could turn an unused gain into advice, and the text of its matrix file. Both are
 // empty if there is no such gain.
 func (c *clusterFlags) followUp(s *measure.SweepResult, t *compare.Tuning) (next, matrix string) {
@@ -26,7 +22,7 @@ func (c *clusterFlags) followUp(s *measure.SweepResult, t *compare.Tuning) (next
 		return "", ""
 	}
 	matrix, split := settings.Separate(cmp.Or(s.Manifest.Engine, record.NativeEngine), s.Manifest.Variants, winners)
-	flags := map[string][]string{"matrix": {filepath.Join(s.Dir, nextMatrixName)}}
+	flags := map[string][]string{"matrix": {filepath.Join(s.Dir, measure.NextMatrixName)}}
 	maps.Copy(flags, s.Manifest.Flags)
 	if c.source() == fromSlurm { // the next step has addresses of its own
 		flags["join"], flags["bind"] = nil, nil

@@ -11,34 +11,20 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
-	"busbw/reports/atomicfile"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
-	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/textfmt"
 	"busbw/worker/nccl/tuner"
 )
 
-// tunerName is the default file name of NCCL's CSV tuner plugin.
-const tunerName = "nccl_tuner.conf"
-
-// keepTuner writes a file for NCCL's tuner plugin that gives each size its winner, if there are any.
-func keepTuner(dir string, t *compare.Tuning, trials []compare.Trial) error {
-	text, won := t.Tuner(trials)
-	if won == 0 {
-		return nil
-	}
-	return atomicfile.Replace(filepath.Join(dir, tunerName), atomicfile.Text(text))
-}
-
 // judgeSweep compares the variants of a sweep, and fills in the lines that switch on its tuner file.
 func judgeSweep(s *measure.SweepResult, margin float64) (*compare.Tuning, error) {
 	t, err := s.Compare(margin)
 	if err == nil && t != nil && t.Advice != nil && t.Advice.Setting == 0 {
-		t.Advice.Lines = tunerLines(filepath.Join(s.Dir, tunerName))
+		t.Advice.Lines = tunerLines(filepath.Join(s.Dir, measure.TunerName))
 	}
 	return t, err
 }
@@ -56,13 +42,6 @@ func renderSweep(out io.Writer, t *compare.Tuning, format string) error {
 		return render.WriteComparison(out, t.Overview())
 	}
 	return t.Render(out, format)
-}
-
-// sweepPageName is the page in a sweep's directory.
-const sweepPageName = "report.html"
-
-func keepSweepPage(s *measure.SweepResult, t *compare.Tuning) error {
-	return atomicfile.Replace(filepath.Join(s.Dir, sweepPageName), func(w io.Writer) error { return renderSweep(w, t, fmtutil.HTMLFormat) })
 }
 
 func sweepFormats() []string { return withPage(compare.TuningFormats()) }
@@ -89,7 +68,7 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 			t.Incomplete = unconfirmedSweep
 		}
 		t.FollowUp, _ = new(clusterFlags).followUp(s, t)
-		if _, err := os.Stat(filepath.Join(dir, nextMatrixName)); err != nil {
+		if _, err := os.Stat(filepath.Join(dir, measure.NextMatrixName)); err != nil {
 			t.FollowUp = "to get the sweep that could use it, run busbw sweep --resume " + textfmt.ShellQuote(dir)
 		}
 		if err := renderSweep(out, t, format); err != nil {
@@ -134,13 +113,8 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 			t.Incomplete = fmt.Sprintf("the sweep ended after %d of %s", done, textfmt.Count(planned, "launch"))
 		}
 		var matrix string
-		if t.FollowUp, matrix = f.cluster.followUp(s, t); matrix != "" {
-			err = atomicfile.Replace(filepath.Join(s.Dir, nextMatrixName), atomicfile.Text(matrix))
-		}
-		c, err = t.Conclude(), errors.Join(err, renderSweep(out, t, f.format), keepSweepPage(s, t))
-		if s.Manifest.Engine == record.NCCLEngine {
-			err = errors.Join(err, keepTuner(s.Dir, t, s.Trials()))
-		}
+		t.FollowUp, matrix = f.cluster.followUp(s, t)
+		c, err = t.Conclude(), errors.Join(renderSweep(out, t, f.format), keepSweepFiles(errs, s, t, matrix))
 	}
 	saved := "every launch is"
 	if end != nil {

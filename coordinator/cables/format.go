@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -68,6 +69,19 @@ func WriteCSV(w io.Writer, cables []Cable) error {
 
 // trimFraction undoes the conversion of 1 to 1.0 by spreadsheets and data frames.
 func trimFraction(s string) string { return strings.TrimSuffix(s, ".0") }
+
+// IsMap reports whether text has the columns that identify both ends of a cable. ParseCSV also reads other lists of nodes and
+// their leaf switches.
+func IsMap(text []byte) bool {
+	tables, _ := textio.Tables(text) // none after an error
+	for _, t := range tables {
+		names := sliceutil.Map(t.Columns, func(c string) string { return strings.ToLower(strings.TrimSpace(c)) })
+		if sliceutil.All([]string{"node", "device", "leaf", "leaf port"}, func(c string) bool { return slices.Contains(names, c) }) {
+			return true
+		}
+	}
+	return false
+}
 
 // ParseCSV parses a map that WriteCSV wrote. It may have been edited with any program, and its columns may be in
 // any order.

@@ -36,7 +36,7 @@ func (e *FarEnds) readSwitches(ctx context.Context, queries []switchQuery) map[s
 		dir, err := os.MkdirTemp("", tempPrefix)
 		if err == nil {
 			defer os.RemoveAll(dir)
-			err = atomicfile.Replace(filepath.Join(dir, cacheName), atomicfile.Text(string(s.cache)))
+			err = atomicfile.Create(filepath.Join(dir, cacheName), atomicfile.Text(string(s.cache)))
 		}
 		if dirs[s] = dir; err != nil {
 			e.note(err)

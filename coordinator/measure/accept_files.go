@@ -18,6 +18,7 @@ import (
 	"busbw/reports/guard"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 )
 
@@ -83,6 +84,10 @@ const (
 	resultsName = "results.jsonl.zst" // the main results file of an acceptance
 	reportName  = "report.json"       // the only file from which its verdict is read back
 	pageName    = "report.html"
+
+	hostPairsName = "pairs-host.jsonl.zst"
+	ncclPairsName = "pairs-nccl.jsonl.zst"
+	longPairsName = "pairs-long.jsonl.zst"
 )
 
 // LacksVerdict reports whether dir holds an acceptance that has not written its report: it is running, was killed, or had a
@@ -120,20 +125,24 @@ func reportFiles() []reportFile {
 	}
 }
 
-// checkUnused returns an error if dir holds a file of an earlier acceptance. One that measured nothing has no results file.
-func checkUnused(dir string) error {
-	for _, f := range append(reportFiles(), reportFile{name: resultsName}) {
-		if info, err := os.Stat(filepath.Join(dir, f.name)); err == nil && info.Mode().IsRegular() {
-			return fmt.Errorf("%s has the %s of an earlier acceptance; choose another directory with --output: %w", dir, f.name, fs.ErrExist)
-		}
+// acceptResultNames returns the results files that an acceptance may write.
+func acceptResultNames() []string {
+	return []string{resultsName, hostPairsName, ncclPairsName, longPairsName, store.NetworkFile, store.SoakFile}
+}
+
+// usedNames returns the names that must be unused in the directory of an acceptance. A sweep would claim its page.
+func (o *AcceptOptions) usedNames() []string {
+	names := slices.Concat(sliceutil.Map(reportFiles(), func(f reportFile) string { return f.name }), acceptResultNames())
+	if o.Profile == nil || o.Profile.IsAuto() { // otherwise, that file may be the profile
+		names = append(names, autoProfileName)
 	}
-	return nil
+	return append(names, ManifestName)
 }
 
 // writeFiles writes all report files. It continues after an error and returns all errors.
 func (a *AcceptResult) writeFiles() (failed error) {
 	for _, f := range reportFiles() {
-		err := atomicfile.Replace(filepath.Join(a.Dir, f.name), func(w io.Writer) error {
+		err := atomicfile.Create(filepath.Join(a.Dir, f.name), func(w io.Writer) error {
 			return guard.Run("writing "+f.name, func() error { return f.write(a, w) })
 		})
 		if f.name == pageName && err == nil {

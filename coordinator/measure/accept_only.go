@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // maxPartnerChanges bounds the times that an acceptance starts again with other partners.
@@ -97,7 +98,7 @@ func (a *acceptRun) runWithPartners(ctx context.Context) error {
 	if l == nil {
 		return a.runStages(ctx)
 	}
-	first, launcher, older := *a, *a.launcher, a.resultFiles()
+	first, launcher := *a, *a.launcher
 	for changes := 0; ; changes++ {
 		a.members, l.changed, l.final = l.members(), false, changes == maxPartnerChanges
 		a.input.Partners, a.input.ReplacedPartners = hostNames(l.partners), slices.Clone(l.replaced)
@@ -108,7 +109,7 @@ func (a *acceptRun) runWithPartners(ctx context.Context) error {
 		launcher.nextLaunch, launcher.deadline = a.nextLaunch, a.deadline
 		*a.launcher = launcher
 		*a = first
-		if err := a.discardResults(older); err != nil {
+		if err := a.discardResults(); err != nil {
 			a.input.Stages = []accept.Stage{{Name: "starting again", Why: err.Error()}}
 			return err
 		}
@@ -116,24 +117,12 @@ func (a *acceptRun) runWithPartners(ctx context.Context) error {
 	}
 }
 
-// resultFiles returns the results files in the report directory.
-func (a *acceptRun) resultFiles() (paths []string) {
-	entries, _ := os.ReadDir(a.opts.Out) // the directory was just written to
-	for _, e := range entries {
-		if strings.HasSuffix(e.Name(), ".jsonl.zst") {
-			paths = append(paths, filepath.Join(a.opts.Out, e.Name()))
-		}
-	}
-	return paths
-}
-
-// discardResults removes what was measured with unfit partners, so that the stored results match the report. older are
-// the files that were there before.
-func (a *acceptRun) discardResults(older []string) error {
+// discardResults removes what was measured with unfit partners, so that the stored results match the report.
+func (a *acceptRun) discardResults() error {
 	err := a.file.Close()
-	for _, path := range a.resultFiles() {
-		if path == a.file.Path || !slices.Contains(older, path) {
-			err = errors.Join(err, os.Remove(path))
+	for _, name := range acceptResultNames() {
+		if failed := store.Remove(filepath.Join(a.opts.Out, name)); !errors.Is(failed, fs.ErrNotExist) {
+			err = errors.Join(err, failed)
 		}
 	}
 	if err != nil {

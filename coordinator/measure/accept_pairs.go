@@ -157,7 +157,7 @@ func (a *acceptRun) dataInterfaces() map[string]string {
 // the main test used the same link.
 func (a *acceptRun) pairsInHost(ctx context.Context, members, partners []cluster.Member, sameLink bool) error {
 	all := slices.Concat(members, partners[:min(len(partners), hostPartners)])
-	report, left, err := a.extraPairs(ctx, all, nativeInHost, "pairs-host.jsonl.zst", func(p *pairRun) {
+	report, left, err := a.extraPairs(ctx, all, nativeInHost, hostPairsName, func(p *pairRun) {
 		if !sameLink {
 			p.compareOnly(pairs.Limits{})
 		}
@@ -189,7 +189,7 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	if isOnSameLinks := a.pairsOverRDMA && !inOneRack; isOnSameLinks && a.input.Pairs != nil {
 		limits.Shared = a.input.Pairs.Sharing
 	}
-	report, left, err := a.extraPairs(ctx, members, onNCCL, "pairs-nccl.jsonl.zst", func(p *pairRun) {
+	report, left, err := a.extraPairs(ctx, members, onNCCL, ncclPairsName, func(p *pairRun) {
 		p.compareOnly(limits)
 		p.opts.Rounds = min(ncclPairRounds, cmp.Or(p.opts.Rounds, ncclPairRounds))
 		p.opts.noLongRounds = true

@@ -17,6 +17,8 @@ import (
 // autoProfileName is the file in which an acceptance saves the profile that it has built.
 const autoProfileName = "auto-profile.yaml"
 
+const autoProfileHeader = "# Built by busbw accept from the hardware of its nodes\n"
+
 // inspectWithProfile inspects the members. The profile auto needs two inspections, because the first finds the rate of the ports
 // for the checks. It is built from the second: just after a boot, links may come up between the two.
 func (a *acceptRun) inspectWithProfile(ctx context.Context, members []cluster.Member) (answers inspection, err error) {
@@ -70,7 +72,8 @@ func (a *acceptRun) saveAutoProfile() error {
 		return err
 	}
 	path := filepath.Join(a.opts.Out, autoProfileName)
-	if err := atomicfile.Replace(path, atomicfile.Text(string(text))); err != nil {
+	kind := atomicfile.KindByHead("a profile of busbw accept", "^"+autoProfileHeader) // with other partners, it is built again
+	if err := atomicfile.Replace(path, kind, atomicfile.Text(autoProfileHeader+string(text))); err != nil {
 		return err
 	}
 	a.input.Invocation = a.input.WithProfileFile(path)

@@ -51,7 +51,7 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 	if !s.isOpen || !s.inDoubt || len(members) < 2 || a.input.Table.OneMachine {
 		return nil
 	}
-	report, _, err := a.extraPairs(ctx, members, s.path, "pairs-long.jsonl.zst", func(p *pairRun) {
+	report, _, err := a.extraPairs(ctx, members, s.path, longPairsName, func(p *pairRun) {
 		// It repeats all usual rounds, so that the nodes of a small leaf meet. A part of them would leave healthy nodes in doubt.
 		a.excuse(a.usualRoundsCost(len(members)))
 		p.limits = a.pairLimits

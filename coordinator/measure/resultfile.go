@@ -159,21 +159,26 @@ func EndText(end error) string {
 func (r *resultFile) Close() error { return r.w.CloseOrRemove() }
 
 // directoryLock is the file that a command locks in its output directory. NFS cannot lock the directory itself.
-const directoryLock = ".lock"
+const directoryLock = ".busbw-lock"
 
 // IsRunning reports whether a sweep or an acceptance is writing to dir.
 func IsRunning(dir string) bool { return atomicfile.IsLocked(filepath.Join(dir, directoryLock)) }
 
 // makeOutputDir creates and locks a command's output directory. flag is the option that selects another one, for the error
-// message. The returned function unlocks the directory, and removes it if it is still empty.
+// message. The returned function unlocks the directory, and removes it if it is new and still empty.
 func makeOutputDir(dir, flag string) (release func(), err error) {
 	whole, _ := filepath.Abs(dir)
 	whole = cmp.Or(whole, dir)
+	isNew := atomicfile.Check(dir, atomicfile.Kind{}) == nil
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, fmt.Errorf("cannot create the results directory: %w; choose another with %s",
 			&fs.PathError{Op: "mkdir", Path: whole, Err: store.WithoutPath(err)}, flag)
 	}
 	name := filepath.Join(dir, directoryLock)
+	onlyEmpty := atomicfile.Kind{Name: "a lock of busbw", Matches: func(string) bool { return false }}
+	if err := atomicfile.Check(name, onlyEmpty); err != nil {
+		return nil, fmt.Errorf("%w; choose another directory with %s", err, flag)
+	}
 	lock, err := atomicfile.Lock(name, os.O_CREATE)
 	if errors.Is(err, store.ErrLocked) {
 		return nil, fmt.Errorf("directory %s: %w; stop that command, or let it finish", dir, store.ErrLocked)
@@ -184,10 +189,24 @@ func makeOutputDir(dir, flag string) (release func(), err error) {
 	return func() {
 		_ = os.Remove(name)
 		_ = atomicfile.Unlock(lock)
-		if info, err := os.Lstat(dir); err == nil && info.IsDir() { // not a symbolic link to it
+		if isNew {
 			_ = os.Remove(dir) // fails unless it is empty
 		}
 	}, nil
+}
+
+// checkUnused returns an error if dir has one of the names that a command is going to write there.
+func checkUnused(dir string, names []string) error {
+	for _, name := range names {
+		err := atomicfile.Check(filepath.Join(dir, name), atomicfile.Kind{})
+		if errors.Is(err, fs.ErrExist) {
+			return fmt.Errorf("%s: %w; choose another directory with --output", filepath.Join(dir, name), fs.ErrExist)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // missingSettings returns the settings that stored records of the native engine

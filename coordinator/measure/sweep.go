@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/store"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 )
@@ -62,7 +62,7 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 	defer release()
 	defer func() { err = errors.Join(err, s.close()) }()
 	if o.Resume {
-		if err := s.open(); err != nil {
+		if err := s.readFiles(s.Dir); err != nil {
 			return nil, err
 		}
 		if len(s.missingLaunches()) == 0 {
@@ -77,9 +77,8 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 		if err := s.Manifest.checkSecrets(); err != nil {
 			return nil, UsageError{fmt.Errorf("cannot resume %s: %w", s.Dir, err)}
 		}
-	} else if _, err := os.Stat(filepath.Join(s.Dir, ManifestName)); err == nil {
-		return nil, UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
-			s.Dir, textfmt.ShellQuote(s.Dir))}
+	} else if err := s.checkNewDir(); err != nil {
+		return nil, err
 	}
 	err = setup.withCluster(ctx, s.Manifest.Run, func(l *launcher) error {
 		if err := l.reserve(ctx, l.members); err != nil {
@@ -184,10 +183,10 @@ func (s *sweep) prepare(ctx context.Context) error {
 	if s.opts.Resume {
 		return nil
 	}
-	return s.open()
+	return s.createFiles()
 }
 
-// planLaunches sets the number of launches of a new sweep. For a resumed one, it verifies the hosts.
+// planLaunches sets the number of launches of a new sweep. For a resumed one, it verifies the hosts and ranks.
 func (s *sweep) planLaunches() error {
 	base := s.workloads[0]
 	cases := base.cases
@@ -196,6 +195,9 @@ func (s *sweep) planLaunches() error {
 	if s.opts.Resume {
 		if !slices.Equal(hosts, s.Manifest.Hosts) {
 			return fmt.Errorf("cannot resume %s: it was measured on %v, and this cluster is %v", s.Dir, s.Manifest.Hosts, hosts)
+		}
+		if have := launch.Ranks(base.nodes); len(base.stored) > 0 && base.stored[0].TotalRanks() != have {
+			return fmt.Errorf("cannot resume %s: it was measured on %d ranks, and this cluster has %d", s.Dir, base.stored[0].TotalRanks(), have)
 		}
 		return nil
 	}
@@ -216,20 +218,32 @@ func (s *sweep) planLaunches() error {
 	return nil
 }
 
-func (s *sweep) open() (err error) {
+// createFiles creates the manifest and the results files of a new sweep.
+func (s *sweep) createFiles() error {
+	if err := s.checkNewDir(); err != nil { // the nodes may have changed the variants
+		return err
+	}
 	if err := s.Manifest.write(s.Dir); err != nil {
 		return err
 	}
-	s.files, err = openVariantFiles(s.Dir, s.Manifest.Variants)
-	return err
+	for _, path := range variantPaths(s.Dir, s.Manifest.Variants) {
+		w, err := store.Create(path)
+		if err != nil {
+			return err
+		}
+		s.files = append(s.files, &variantFile{path: path, done: map[int]bool{}, w: w})
+	}
+	return nil
 }
 
 func (s *sweep) close() error {
 	var errs []error
 	for i, f := range s.files {
-		if i == len(s.Manifest.Variants) && s.Manifest.AALaunches == 0 {
+		switch {
+		case f.w == nil:
+		case i == len(s.Manifest.Variants) && s.Manifest.AALaunches == 0:
 			errs = append(errs, f.w.CloseOrRemove()) // busbw compare refuses an empty file
-		} else {
+		default:
 			errs = append(errs, f.w.Close())
 		}
 	}
@@ -378,13 +392,15 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 	if len(got) > 0 && got[0].InGPU() { // the first node may have had no GPU on its PCI bus, as in some virtual machines
 		s.noteNativeOnGPUs()
 	}
-	if isHang(err) { // its time says nothing about the other launches
-		return file.add(x.launch, got)
-	}
-	s.launchTimes = append(s.launchTimes, time.Since(start))
+	took := time.Since(start)
 	if err := file.add(x.launch, got); err != nil {
 		return err
 	}
+	s.Measured = true
+	if isHang(err) { // its time says nothing about the other launches
+		return nil
+	}
+	s.launchTimes = append(s.launchTimes, took)
 	if s.bar != nil {
 		s.bar.Step()
 		return nil

@@ -124,11 +124,13 @@ func (s *sweep) measureAdvice(ctx context.Context, t *compare.Tuning, began time
 	c := &sweep{launcher: &l, SweepResult: result, opts: s.opts, noted: s.noted, headed: s.headed,
 		workloads: []workload{s.workloads[0], s.advisedWorkload(t.Advice)}}
 	defer func() { err = errors.Join(err, c.close()) }()
-	if c.files, err = openVariantFiles(dir, c.Manifest.Variants); err != nil {
+	if err := c.readFiles(dir); err != nil {
 		return err
 	}
 	fmt.Fprintf(s.Errs, "confirming the advice against the baseline in %d fresh launches\n", launches)
-	return c.runLaunches(ctx, began)
+	err = c.runLaunches(ctx, began)
+	s.Measured = s.Measured || c.Measured
+	return err
 }
 
 // advisedWorkload returns what a job runs that follows the advice.
@@ -145,6 +147,8 @@ func (s *sweep) advisedWorkload(a *compare.Advice) workload {
 	return w
 }
 
+const lacksPlugin = "busbw's tuner plugin is missing, or busbw too old, on "
+
 // missingPlugin says which workers lack the tuner plugin, or returns "". silent is a worker that does not answer.
 func (s *sweep) missingPlugin(ctx context.Context) (why, silent string) {
 	var lacking []string
@@ -156,7 +160,7 @@ func (s *sweep) missingPlugin(ctx context.Context) (why, silent string) {
 		}
 	}
 	if lacking != nil {
-		why = "busbw's tuner plugin is missing, or busbw too old, on " + textfmt.List(lacking, 5)
+		why = lacksPlugin + textfmt.List(lacking, 5)
 	}
 	return why, silent
 }
@@ -179,10 +183,14 @@ func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped boo
 		return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with %s",
 			silent, ResumeSweepCommand(s.Dir)))
 	}
+	kind := atomicfile.KindByHead("a note of busbw sweep", "^"+lacksPlugin)
 	if why != "" {
-		return true, atomicfile.Replace(path, atomicfile.Text(why))
+		if stored, err := settings.ReadFile(path); err == nil && string(stored) == why {
+			return true, nil
+		}
+		return true, atomicfile.Replace(path, kind, atomicfile.Text(why))
 	}
-	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+	if err := atomicfile.Remove(path, kind); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
 	return false, nil

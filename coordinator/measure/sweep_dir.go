@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,8 +16,10 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/atomicfile"
 	"busbw/reports/compare"
+	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/store"
+	"busbw/reports/textfmt"
 )
 
 // Manifest is the content of sweep.json, from which a sweep can be resumed. Launches are numbered in the order in
@@ -39,6 +42,34 @@ type Manifest struct {
 
 // ManifestName is the name of the manifest in a sweep's directory.
 const ManifestName = store.SweepManifest
+
+// The files that a sweep derives from its results.
+const (
+	SweepPageName  = pageName
+	TunerName      = "nccl_tuner.conf" // the default of NCCL's CSV tuner plugin
+	NextMatrixName = "next.yaml"       // the variants of its follow-up; flags could express neither a baseline nor a value with a comma
+)
+
+var confirmationName = lazyregexp.New(`^confirm-(\d+|tuner-[0-9a-f]+)$`)
+
+// checkNewDir returns an error if the directory of a new sweep has a name that the sweep may write.
+func (s *SweepResult) checkNewDir() error {
+	if checkUnused(s.Dir, []string{ManifestName}) != nil {
+		return UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
+			s.Dir, textfmt.ShellQuote(s.Dir))}
+	}
+	names := append([]string{SweepPageName, TunerName, NextMatrixName}, variantPaths("", s.Manifest.Variants)...)
+	entries, err := os.ReadDir(s.Dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if confirmationName.MatchString(e.Name()) {
+			names = append(names, e.Name())
+		}
+	}
+	return checkUnused(s.Dir, names)
+}
 
 // ReadManifest reads and validates the manifest of the sweep in dir.
 func ReadManifest(dir string) (*Manifest, error) {
@@ -75,14 +106,15 @@ func (m *Manifest) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Replace(filepath.Join(dir, ManifestName), atomicfile.Text(append(text, '\n')))
+	return atomicfile.Create(filepath.Join(dir, ManifestName), atomicfile.Text(append(text, '\n')))
 }
 
 // variantFile holds the results of one variant, or of the A/A launches.
 type variantFile struct {
+	path    string
 	results []record.Result
-	done    map[int]bool // by launch number
-	w       *store.Writer
+	done    map[int]bool  // by launch number
+	w       *store.Writer // nil until the file gets a launch, because opening it rewrites it
 	// lost holds the errors that an earlier release stored for a lost worker. Their launches are not done.
 	lost []record.Result
 }
@@ -97,7 +129,7 @@ func variantPaths(dir string, variants []settings.Variant) (paths []string) {
 
 // readVariantFile reads a variant's results. A missing file counts as empty.
 func readVariantFile(path string) (*variantFile, error) {
-	t := &variantFile{done: map[int]bool{}}
+	t := &variantFile{path: path, done: map[int]bool{}}
 	kept, _, err := store.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -116,21 +148,6 @@ func readVariantFile(path string) (*variantFile, error) {
 	return t, nil
 }
 
-// openVariantFiles reads the results files of a sweep and opens them for appending.
-func openVariantFiles(dir string, variants []settings.Variant) (files []*variantFile, err error) {
-	for _, path := range variantPaths(dir, variants) {
-		t, err := readVariantFile(path)
-		if err != nil {
-			return files, err
-		}
-		if t.w, err = store.Append(path); err != nil {
-			return files, err
-		}
-		files = append(files, t)
-	}
-	return files, nil
-}
-
 // slug converts a variant's name to a file name.
 func slug(s string) string {
 	s = strings.Map(func(c rune) rune {
@@ -145,6 +162,11 @@ func slug(s string) string {
 
 // add stores the results that complete a launch. They replace its errors about a lost worker.
 func (t *variantFile) add(number int, results []record.Result) (err error) {
+	if t.w == nil {
+		if t.w, err = store.Append(t.path); err != nil {
+			return err
+		}
+	}
 	lost := slices.DeleteFunc(slices.Clone(t.lost), func(r record.Result) bool { return r.Launch == number })
 	if len(lost) < len(t.lost) {
 		err = t.w.Rewrite(slices.Concat(t.results, lost, results))
@@ -180,6 +202,7 @@ func (t *variantFile) partOf(number int) storedPart {
 type SweepResult struct {
 	Dir      string
 	Manifest Manifest
+	Measured bool           // this command has stored a launch
 	files    []*variantFile // one per variant, then A/A
 }
 

@@ -1,5 +1,6 @@
 // Package atomicfile replaces files so that a reader finds the old content or the new one, whatever fails in between.
-// It also has the lock that keeps one command from replacing the file that another is writing.
+// It decides which files busbw may replace or delete, and has the lock that keeps one command from replacing the file that
+// another is writing.
 //
 // This package is not API. Other programs use package reports.
 package atomicfile
@@ -25,19 +26,34 @@ const maxLinks = 40
 // renames it. After an error, the old file is unchanged, or still absent, and no other file is left.
 //
 // The file keeps its mode, and its owner if the process may set that. A symbolic link is followed, and stays. Devices,
-// pipes and open descriptors such as /dev/stdout cannot be replaced, and are written to. A locked file is refused.
+// pipes and open descriptors such as /dev/stdout cannot be replaced, and are written to. A locked file is refused,
+// and so is one that Check refuses, before write is called and again after it.
 //
 // The writer is buffered, and Replace reports its errors even if write ignores them. Errors are of type *fs.PathError.
-func Replace(name string, write func(io.Writer) error) error {
-	err := replace(name, write)
+func Replace(name string, own Kind, write func(io.Writer) error) error {
+	return writeError(name, replace(name, own, write))
+}
+
+// Create is Replace for a name that must be unused.
+func Create(name string, write func(io.Writer) error) error { return Replace(name, Kind{}, write) }
+
+func writeError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
 	return &fs.PathError{Op: "write", Path: name, Err: err}
 }
 
-// ReplaceLocked is Replace for a file that the caller has locked. It returns the new file as Lock does, and unlocks the old
-// one. At no moment does the name lead to a file that is not locked. After an error, the caller still has the old file.
+// CreateLike is Create for a file that takes the place of another, whose mode and owner it gets.
+func CreateLike(name string, other fs.FileInfo, write func(io.Writer) error) error {
+	if err := Check(name, Kind{}); err != nil {
+		return err
+	}
+	return writeError(name, writeAndRename(name, other, write, func(complete string) error { return renameIfAllowed(complete, name, Kind{}) }))
+}
+
+// ReplaceLocked is Replace for a file that the caller has locked and checked. It returns the new file as Lock does, and unlocks
+// the old one. At no moment does the name lead to a file that is not locked. After an error, the caller still has the old file.
 func ReplaceLocked(old *os.File, name string, write func(io.Writer) error) (*os.File, error) {
 	target, err := resolve(name)
 	info, statErr := old.Stat()
@@ -69,12 +85,18 @@ func Text[T string | []byte](text T) func(io.Writer) error {
 	}
 }
 
-func replace(name string, write func(io.Writer) error) error {
+func replace(name string, own Kind, write func(io.Writer) error) error {
+	if !IsStream(name) && IsLocked(name) { // write may take hours
+		return ErrLocked
+	}
+	if err := check(name, own); err != nil {
+		return err
+	}
 	target, err := resolve(name)
 	if err != nil {
 		return cause(err)
 	}
-	rename := func(complete string) error { return renameUnlessLocked(complete, target) }
+	rename := func(complete string) error { return renameIfAllowed(complete, target, own) }
 	old, err := open(target) // also proves that the user may change the file
 	if errors.Is(err, fs.ErrNotExist) {
 		return writeAndRename(target, nil, write, rename)
@@ -90,19 +112,19 @@ func replace(name string, write func(io.Writer) error) error {
 	if !info.Mode().IsRegular() || inProc(target) {
 		return fill(old, write)
 	}
-	if IsLocked(target) { // write may take hours
-		return ErrLocked
-	}
 	return writeAndRename(target, info, write, rename)
 }
 
-func renameUnlessLocked(from, to string) error {
+func renameIfAllowed(from, to string, own Kind) error {
 	old, err := Guard(to)
 	if errors.Is(err, ErrLocked) {
 		return ErrLocked
 	}
 	if err == nil {
 		defer Unlock(old)
+	}
+	if err := check(to, own); err != nil {
+		return err
 	}
 	return os.Rename(from, to)
 }
@@ -130,11 +152,17 @@ func resolve(name string) (string, error) {
 
 func inProc(name string) bool { return strings.HasPrefix(name, "/proc/") }
 
+// descriptor returns the descriptor of this process that a resolved name stands for.
+func descriptor(name string) (fd int, ok bool) {
+	fd, err := strconv.Atoi(strings.TrimPrefix(name, "/proc/"+strconv.Itoa(os.Getpid())+"/fd/"))
+	return fd, err == nil && inProc(name)
+}
+
 // open opens a file for writing, without changing it. A descriptor of this process is duplicated: opened anew, it would
 // have an offset of its own, and the process would overwrite its output.
 func open(name string) (*os.File, error) {
-	fd, err := strconv.Atoi(strings.TrimPrefix(name, "/proc/"+strconv.Itoa(os.Getpid())+"/fd/"))
-	if err != nil || !inProc(name) {
+	fd, ok := descriptor(name)
+	if !ok {
 		return os.OpenFile(name, os.O_WRONLY, 0)
 	}
 	dup, _, errno := syscall.Syscall(syscall.SYS_FCNTL, uintptr(fd), syscall.F_DUPFD_CLOEXEC, 0)

@@ -37,13 +37,45 @@ func expect(t *testing.T, dir, want string) {
 	}
 }
 
+func anything() Kind { return KindByHead("any file", "") }
+
+func TestCheck(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, text := range map[string]string{"own": "busbw", "foreign": "notes on busbw", "empty": ""} {
+		must(t, os.WriteFile(name, []byte(text), 0o644))
+		must(t, os.Symlink(name, "to-"+name))
+	}
+	must(t, errors.Join(os.Symlink("absent", "to-absent"), os.Link("foreign", "twin"), syscall.Mkfifo("pipe", 0o644), os.Mkdir("dir", 0o755)))
+	for name, isAllowed := range map[string]bool{
+		"absent": true, "own": true, "empty": true, "to-own": true, "to-empty": true, "to-absent": true, "pipe": true, os.DevNull: true,
+		"foreign": false, "to-foreign": false, "twin": false, "dir": false,
+	} {
+		if err := Check(name, KindByHead("ours", "^busbw")); (err == nil) != isAllowed {
+			t.Errorf("%s: %v; expected allowed: %t", name, err, isAllowed)
+		}
+		if err := Check(name, Kind{}); errors.Is(err, fs.ErrExist) != (name != "absent") {
+			t.Errorf("%s, as a new name: %v", name, err)
+		}
+	}
+}
+
+func TestKeepsAFileThatAppearsMeanwhile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	own := KindByHead("ours", "^busbw")
+	err := Replace("file", own, func(io.Writer) error { return os.WriteFile("file", []byte("theirs"), 0o644) })
+	if removeErr := Remove("file", own); !errors.Is(err, fs.ErrExist) || !errors.Is(removeErr, fs.ErrExist) {
+		t.Errorf("%v, %v", err, removeErr)
+	}
+	expect(t, ".", "file=theirs")
+}
+
 func TestKeepsModeAndLinks(t *testing.T) {
 	t.Chdir(t.TempDir())
 	must(t, os.Symlink("file", "link"))
-	must(t, Replace("link", Text("old")))
+	must(t, Replace("link", anything(), Text("old")))
 	for _, mode := range []fs.FileMode{0o600, 0o666} {
 		must(t, os.Chmod("file", mode))
-		must(t, Replace("link", Text([]byte("new"))))
+		must(t, Replace("link", anything(), Text([]byte("new"))))
 		expect(t, ".", "file=new link=new")
 		if info, err := os.Lstat("file"); err != nil || info.Mode() != mode {
 			t.Errorf("%v, %v; expected mode %v", info, err, mode)
@@ -51,7 +83,7 @@ func TestKeepsModeAndLinks(t *testing.T) {
 	}
 	must(t, os.Symlink("loop", "loop"))
 	for name, want := range map[string]error{"loop": syscall.ELOOP, ".": syscall.EISDIR, "no/file": fs.ErrNotExist} {
-		if err := Replace(name, Text("x")); !errors.Is(err, want) || !strings.HasPrefix(err.Error(), "write "+name+": ") {
+		if err := Replace(name, anything(), Text("x")); !errors.Is(err, want) || !strings.HasPrefix(err.Error(), "write "+name+": ") {
 			t.Errorf("%s: %v; expected %v", name, err, want)
 		}
 	}
@@ -59,9 +91,9 @@ func TestKeepsModeAndLinks(t *testing.T) {
 
 func TestFailureLeavesTheOldFile(t *testing.T) {
 	t.Chdir(t.TempDir())
-	must(t, Replace("file", Text("old")))
+	must(t, Replace("file", anything(), Text("old")))
 	for _, name := range []string{"file", "absent"} {
-		err := Replace(name, func(w io.Writer) error {
+		err := Replace(name, anything(), func(w io.Writer) error {
 			fmt.Fprint(w, strings.Repeat("x", 1<<17))
 			return io.ErrUnexpectedEOF
 		})
@@ -71,7 +103,7 @@ func TestFailureLeavesTheOldFile(t *testing.T) {
 	}
 	func() {
 		defer func() { _ = recover() }()
-		t.Error(Replace("file", func(io.Writer) error { panic("in a renderer") }))
+		t.Error(Replace("file", anything(), func(io.Writer) error { panic("in a renderer") }))
 	}()
 	expect(t, ".", "file=old")
 }
@@ -86,7 +118,7 @@ func TestWritesToDescriptors(t *testing.T) {
 	defer r.Close()
 	for _, f := range []*os.File{file, pipe} {
 		fmt.Fprint(f, "a")
-		must(t, Replace(fmt.Sprint("/dev/fd/", f.Fd()), Text("b")))
+		must(t, Replace(fmt.Sprint("/dev/fd/", f.Fd()), anything(), Text("b")))
 		fmt.Fprint(f, "c")
 		must(t, f.Close())
 	}
@@ -113,9 +145,9 @@ func TestFullDisk(t *testing.T) {
 		return
 	}
 	must(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1")) // one page
-	must(t, Replace(dir+"/file", Text("old")))
+	must(t, Replace(dir+"/file", anything(), Text("old")))
 	for _, name := range []string{"/file", "/absent"} {
-		err := Replace(dir+name, func(w io.Writer) error {
+		err := Replace(dir+name, anything(), func(w io.Writer) error {
 			fmt.Fprint(w, "new") // the error is ignored
 			return nil
 		})

@@ -8,8 +8,8 @@ import (
 	"busbw/reports/record"
 )
 
-// failedLaunch returns the record that stands for a log that failed before it showed a test.
-func failedLaunch(path, failure string) record.Result {
+// FailedLaunch returns the record that stands for a log that failed before it showed a test.
+func FailedLaunch(path, failure string) record.Result {
 	return record.Result{
 		Run: path, Op: record.UnknownOp, Source: record.ImportedSource, Error: failure, Stated: &record.Stated{Cut: true, Crash: failure},
 	}

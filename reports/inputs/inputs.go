@@ -116,7 +116,7 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 		failure := l.Ends.Failure(l.Results)
 		lacksRanks := slices.ContainsFunc(l.Results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" })
 		if failure != "" && (len(l.Results) == 0 || lacksRanks) {
-			failed = append(failed, failedLaunch(path, failure))
+			failed = append(failed, FailedLaunch(path, failure))
 		}
 		markCrash(l.Results, failure)
 		if lacksRanks {

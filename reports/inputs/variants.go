@@ -63,7 +63,7 @@ func readPath(path string) (results []record.Result, warnings []string, err erro
 	l, err := imports.Load(file)
 	failure := l.Ends.Failure(l.Results)
 	if failure != "" && len(l.Results) == 0 {
-		l.Results = []record.Result{failedLaunch(file, failure)}
+		l.Results = []record.Result{FailedLaunch(file, failure)}
 	}
 	markCrash(l.Results, failure)
 	l.Ends.MarkFailed(l.Results) // a log that failed may lack whole tests

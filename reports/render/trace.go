@@ -23,6 +23,9 @@ type TraceWriter struct {
 	named  map[threadID]bool // nodes and ranks whose names were written
 }
 
+// TraceHead is a regular expression for the beginning of what a TraceWriter writes, with or without timelines.
+const TraceHead = `^\[\n(\]\n$|\{"name":"process_name","ph":"M",[^{]*\{"name":"node )`
+
 // NewTraceWriter returns a TraceWriter that writes to w.
 func NewTraceWriter(w io.Writer) *TraceWriter {
 	return &TraceWriter{w: bufio.NewWriter(w), named: map[threadID]bool{}}

@@ -17,7 +17,7 @@ import (
 )
 
 // indexFile caches the history of a directory. It can be rebuilt from the results files.
-const indexFile = "index.json"
+const indexFile = ".busbw-index.json"
 
 // History lists the results files in dir, newest first. It reads only the files that changed since they were
 // indexed, and updates the index if dir is writable.
@@ -80,6 +80,8 @@ func describeFile(dir, file string, info fs.FileInfo) record.HistoryEntry {
 	e.Cut, e.Records = parsed.truncated, parsed.dropped
 	if err != nil {
 		e.Problem = err.Error()
+	} else if kind := resultsKind(); atomicfile.Check(filepath.Join(dir, file), kind) != nil {
+		e.Problem = "not " + kind.Name
 	}
 	launches, sized := map[string]bool{}, false
 	for i, r := range results {
@@ -132,7 +134,7 @@ func commandOf(r *record.Result) string {
 
 func readIndex(dir string) (all []record.HistoryEntry) {
 	info, err := os.Stat(filepath.Join(dir, indexFile))
-	if err != nil || info.Size() > maxLine {
+	if err != nil || !info.Mode().IsRegular() || info.Size() > maxLine {
 		return nil
 	}
 	text, err := os.ReadFile(filepath.Join(dir, indexFile))
@@ -147,7 +149,10 @@ func writeIndex(dir string, all []record.HistoryEntry) {
 	if err != nil {
 		return
 	}
-	_ = atomicfile.Replace(filepath.Join(dir, indexFile), atomicfile.Text(text)) // the directory may not be writable
+	path, kind := filepath.Join(dir, indexFile), atomicfile.KindByHead("an index of busbw", `^(null$|\[\s*\{\s*"file":)`)
+	if !atomicfile.IsStream(path) {
+		_ = atomicfile.Replace(path, kind, atomicfile.Text(text)) // the directory may not be writable
+	}
 }
 
 // Find returns the path of the results file in dir whose name or run id begins with prefix.

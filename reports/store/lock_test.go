@@ -33,7 +33,7 @@ func TestRunningFileIsLeftAlone(t *testing.T) {
 		_, appendErr := Append(name)
 		_, _, continueErr := Continue(name, func([]record.Result) error { return nil })
 		_, _, archiveErr := Archive(dir, file)
-		for i, err := range []error{createErr, appendErr, continueErr, archiveErr, atomicfile.Replace(name, atomicfile.Text("x"))} {
+		for i, err := range []error{createErr, appendErr, continueErr, archiveErr, atomicfile.Replace(name, resultsKind(), atomicfile.Text("x"))} {
 			if !errors.Is(err, ErrLocked) {
 				t.Errorf("%s: call %d: %v", file, i, err)
 			}
@@ -57,7 +57,7 @@ func TestRunningFileIsLeftAlone(t *testing.T) {
 func TestReplaceRefusesAFileThatWasLockedMeanwhile(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "r.jsonl")
 	var w *Writer
-	err := atomicfile.Replace(name, func(io.Writer) (err error) {
+	err := atomicfile.Replace(name, resultsKind(), func(io.Writer) (err error) {
 		w, err = Create(name)
 		return err
 	})

@@ -1,10 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,20 +22,21 @@ type PruneOptions struct {
 	DryRun    bool          // select the files, but do not delete them
 }
 
-// Prune deletes old results files from dir and returns them, with the number of files that dir had. Unreadable files,
-// and those that a command is writing, are kept. After an error, pruned lists the files that were deleted before it.
+// Prune deletes old results files from dir and returns them, with the number of them that dir had. Files without results
+// are kept and not counted. Those that a command is writing are kept. After an error, pruned lists what was deleted before it.
 func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int, err error) {
 	all, err := History(dir)
 	if err != nil {
 		return nil, 0, err
 	}
+	all = slices.DeleteFunc(all, lacksResults)
 	for i, e := range all {
 		tooNew := i < o.Keep || o.OlderThan > 0 && time.Since(e.Time) < o.OlderThan
-		if tooNew || e.Problem != "" || e.Running {
+		if tooNew || e.Running {
 			continue
 		}
 		if !o.DryRun {
-			err := removeUnlessLocked(filepath.Join(dir, e.File))
+			err := Remove(filepath.Join(dir, e.File))
 			if errors.Is(err, ErrLocked) { // it was resumed in the meantime
 				continue
 			}
@@ -48,14 +52,11 @@ func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int,
 	return pruned, len(all), err
 }
 
-func removeUnlessLocked(name string) error {
-	f, err := atomicfile.Guard(name)
-	if err != nil {
-		return err
-	}
-	defer atomicfile.Unlock(f)
-	return os.Remove(name)
-}
+// Remove deletes a results file. It refuses that of another program, and one that a command is writing.
+func Remove(name string) error { return atomicfile.Remove(name, resultsKind()) }
+
+// lacksResults reports whether a file is unreadable or has no record. It may be another program's, even if it is empty.
+func lacksResults(e record.HistoryEntry) bool { return e.Problem != "" || len(e.Commands) == 0 }
 
 // ArchiveAll compresses the readable plain results files in dir, except those that a command is writing. It returns the
 // names of the archives and the bytes saved, also after an error.
@@ -65,7 +66,7 @@ func ArchiveAll(dir string) (archives []string, saved int64, err error) {
 		return nil, 0, err
 	}
 	for _, e := range all {
-		if !strings.HasSuffix(e.File, ".jsonl") || e.Problem != "" {
+		if !strings.HasSuffix(e.File, ".jsonl") || lacksResults(e) {
 			continue
 		}
 		archive, n, err := Archive(dir, e.File)
@@ -82,45 +83,40 @@ func ArchiveAll(dir string) (archives []string, saved int64, err error) {
 	return archives, saved, err
 }
 
-// Archive compresses a plain results file with zstd, and removes it once the archive is complete. It returns the
-// name of the archive and the bytes saved. If a command is writing the file, the error matches ErrLocked.
+// Archive compresses a plain results file with zstd, and removes it once the archive is complete. The archive gets its mode,
+// owner and time. It returns the name of the archive and the bytes saved. If a command is writing the file, the error matches
+// ErrLocked.
 func Archive(dir, file string) (archive string, saved int64, err error) {
-	from := filepath.Join(dir, file)
+	from, to := filepath.Join(dir, file), filepath.Join(dir, file+".zst")
 	in, err := atomicfile.Guard(from)
 	if err != nil {
 		return "", 0, fmt.Errorf("archive: %w", err)
 	}
 	defer atomicfile.Unlock(in)
-	w, err := Create(from + ".zst")
-	if err != nil {
-		return "", 0, err
-	}
-	err = eachLine(in, from, func(n int, line []byte, _ bool) error {
-		if string(line) == longLine {
-			return fmt.Errorf("%s:%d: the line is %s and would be lost in an archive", from, n, longLine)
-		}
-		if err := w.lines.write(line); err != nil {
-			return err
-		}
-		if err := w.commit(false); err != nil {
-			return w.writeError(err)
-		}
-		return nil
-	})
-	if err = errors.Join(err, w.Close()); err != nil {
-		os.Remove(from + ".zst")
-		return "", 0, err
-	}
-	before, err1 := os.Stat(from)
-	after, err2 := os.Stat(from + ".zst")
-	if err := errors.Join(err1, err2); err != nil {
+	before, err := in.Stat()
+	if err := cmp.Or(err, atomicfile.Check(from, resultsKind())); err != nil {
 		return "", 0, fmt.Errorf("archive: %w", err)
 	}
-	if err := os.Chtimes(from+".zst", before.ModTime(), before.ModTime()); err != nil {
+	if err := atomicfile.CreateLike(to, before, func(w io.Writer) error { return compress(newLineEncoder(w, to), in, from) }); err != nil {
+		return "", 0, fmt.Errorf("archive: %w", err)
+	}
+	after, err := os.Stat(to)
+	if err := cmp.Or(err, os.Chtimes(to, before.ModTime(), before.ModTime())); err != nil {
 		return "", 0, fmt.Errorf("archive: %w", err)
 	}
 	if err := os.Remove(from); err != nil {
 		return "", 0, fmt.Errorf("archive: %w", err)
 	}
 	return file + ".zst", before.Size() - after.Size(), nil
+}
+
+// compress passes every line of a file to e, and closes it.
+func compress(e *lineEncoder, in io.Reader, name string) error {
+	err := eachLine(in, name, func(n int, line []byte, _ bool) error {
+		if string(line) == longLine {
+			return fmt.Errorf("%s:%d: the line is %s and would be lost in an archive", name, n, longLine)
+		}
+		return e.write(line)
+	})
+	return cmp.Or(err, e.close())
 }

@@ -44,27 +44,37 @@ const syncInterval = time.Second
 // Create creates a results file and its parent directories. If the file exists, it is left alone and the error
 // matches fs.ErrExist.
 func Create(name string) (*Writer, error) {
-	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-		return nil, createError(name, err)
-	}
-	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("results file: %s is %s; give the name of a file that does not exist yet", name,
-			describeMode(info.Mode()))
+	if err := prepareNew(name); err != nil {
+		return nil, err
 	}
 	f, err := atomicfile.Lock(name, os.O_CREATE|os.O_EXCL)
-	switch {
-	case errors.Is(err, fs.ErrExist) && atomicfile.IsLocked(name):
-		return nil, fmt.Errorf("results file %s: %w, and %w; choose another name", name, fs.ErrExist, ErrLocked)
-	case errors.Is(err, fs.ErrExist):
-		return nil, fmt.Errorf("results file %s: %w; choose another name", name, fs.ErrExist)
-	case err != nil:
-		return nil, createError(name, err)
+	if err != nil {
+		return nil, cmp.Or(prepareNew(name), createError(name, err)) // another command may have been faster
 	}
 	w := &Writer{name: name}
 	if err := w.appendTo(f); err != nil {
 		return nil, errors.Join(err, atomicfile.Unlock(f))
 	}
 	return w, nil
+}
+
+// prepareNew creates the parent directories of a new results file, and returns an error if its name is in use.
+func prepareNew(name string) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		return createError(name, err)
+	}
+	if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
+		return fmt.Errorf("results file: %s is %s; give the name of a file that does not exist yet", name, describeMode(info.Mode()))
+	}
+	switch err := atomicfile.Check(name, atomicfile.Kind{}); {
+	case errors.Is(err, fs.ErrExist) && atomicfile.IsLocked(name):
+		return fmt.Errorf("results file %s: %w, and %w; choose another name", name, fs.ErrExist, ErrLocked)
+	case errors.Is(err, fs.ErrExist):
+		return fmt.Errorf("results file %s: %w; choose another name", name, fs.ErrExist)
+	case err != nil:
+		return createError(name, err)
+	}
+	return nil
 }
 
 // createError gives the absolute path, so that the user sees which directory is at fault.
@@ -91,7 +101,7 @@ func describeMode(m os.FileMode) string {
 }
 
 // Append opens a results file to continue after its last complete record, or creates it. If a running command is
-// writing the file, the error matches ErrLocked.
+// writing the file, the error matches ErrLocked. If it is another program's, the error matches fs.ErrExist.
 func Append(name string) (*Writer, error) {
 	w, err := reopen(name, func(io.Reader) error { return nil })
 	if errors.Is(err, fs.ErrNotExist) {
@@ -132,6 +142,9 @@ func reopen(name string, inspect func(io.Reader) error) (*Writer, error) {
 	w := &Writer{name: name, file: old}
 	content := func() io.Reader { return io.NewSectionReader(old, 0, math.MaxInt64) }
 	err = inspect(content())
+	if err == nil {
+		err = atomicfile.Check(name, resultsKind())
+	}
 	if err == nil {
 		err = w.replace(func(e *lineEncoder) error { return e.copyLines(content(), name) })
 	}
