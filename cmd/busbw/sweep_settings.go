@@ -18,6 +18,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // The defaults of -e and -f on NCCL. Its best algorithm can change from one power of two to the next, and still does
@@ -39,6 +40,10 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	matrix, err := f.settings()
 	if err != nil {
 		return err
+	}
+	if f.isChosen(fl, "engine") && matrix.Engine != f.engine {
+		return fmt.Errorf("%s has engine: %.40s, but the command line selects %s: remove that key, or give the same --engine",
+			f.matrix, textfmt.Printable(matrix.Engine), f.engine)
 	}
 	// Set as flags, the sizes are stored, and sweeps that were stored without them resume with their own.
 	if matrix.Engine == record.NCCLEngine && !fl.Changed("sizes") && !fl.Changed("stepbytes") {
@@ -72,7 +77,27 @@ func (f *sweepFlags) expand(matrix *settings.Matrix, fl *pflag.FlagSet) error {
 	if f.Manifest.Variants, f.Notes, err = matrix.Variants(f.environ()); err != nil {
 		return err
 	}
+	if err := f.checkBaseline(matrix, fl); err != nil {
+		return err
+	}
 	return f.buildRequests(fl)
+}
+
+// checkBaseline refuses a matrix whose key base gives a setting another value than a flag does.
+func (f *sweepFlags) checkBaseline(matrix *settings.Matrix, fl *pflag.FlagSet) error {
+	baseline := f.Manifest.Variants[0].Settings // it omits an option that has the value of the flags
+	for _, given := range []struct{ flag, setting, value string }{
+		{"cudagraph", settings.GraphsName, ""},
+		{"no-graph", settings.GraphsName, ""},
+		{"local_register", settings.RegisterName, ""},
+		{"cta_policy", ctaPolicyVariable, strconv.Itoa(f.ctaPolicy)},
+	} {
+		value, isInBase := matrix.Base[given.setting]
+		if isInBase && fl.Changed(given.flag) && baseline[given.setting] != given.value {
+			return fmt.Errorf("%s has %s: %.40q in base, which contradicts --%s: remove one of them", f.matrix, given.setting, value, given.flag)
+		}
+	}
+	return nil
 }
 
 // buildRequests builds the request of each variant.
