@@ -105,6 +105,7 @@ func (r *Request) capturedIterations() int {
 // describeTiming records how a case's iterations are separated.
 func (b *Bench) describeTiming(res *record.Result) {
 	res.EndsOnly = queuesForMean(res) && !b.req.TimesEach
+	res.Batch = b.req.capturedIterations()
 	switch {
 	case !b.gpu && res.Mode == record.Blocking: // in host memory, every collective is complete when it returns
 		res.Mode = record.Pipelined

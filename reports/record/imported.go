@@ -22,12 +22,12 @@ func (r *Result) tool() string {
 // HasSize reports whether the size is known. It may not be for an imported test that failed before its first row.
 func (r *Result) HasSize() bool { return r.Bytes > 0 || r.Stated == nil || r.Error == "" }
 
-// Iterations returns the number of timed iterations, or 0 if it is unknown.
+// Iterations returns the number of timed iterations, or 0 if it is unknown. With -G, it is that of one launch of the graph.
 func (r *Result) Iterations() int64 {
 	switch {
 	case r.Stated != nil && len(r.Seconds) <= 1:
 		return r.Stated.Iterations
-	case r.EndsOnly:
+	case r.EndsOnly, r.GraphLaunches > 0 && r.Stated == nil: // a sample covers all of them
 		return int64(r.Batch)
 	}
 	return int64(len(r.Seconds))

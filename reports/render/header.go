@@ -53,7 +53,7 @@ func countRun(run []record.Result) runCounts {
 			c.untimed++
 		default:
 			c.warmups = append(c.warmups, r.Warmup)
-			c.iterations = append(c.iterations, max(r.Batch, len(r.Seconds)))
+			c.iterations = append(c.iterations, cmp.Or(r.Batch, len(r.Seconds)))
 			if r.Settled {
 				c.settled++
 			}

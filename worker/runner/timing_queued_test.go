@@ -142,8 +142,8 @@ func TestGraphLaunches(t *testing.T) {
 			}
 			req := ncclRequest(t, path.engine)
 			req.NoGraph, req.Mode, req.Iterations, req.Aggregate, req.GraphLaunches = path.noGraph, launch.Pipelined, 5, 2, 3
-			if r := oneCase(t, req, path.nodes)(); len(r.Seconds) != 3 || r.GraphLaunches != 3 {
-				t.Errorf("%d samples of %d launches", len(r.Seconds), r.GraphLaunches)
+			if r := oneCase(t, req, path.nodes)(); len(r.Seconds) != 3 || r.GraphLaunches != 3 || r.Iterations() != 5 {
+				t.Errorf("%d samples of %d launches with %d iterations", len(r.Seconds), r.GraphLaunches, r.Iterations())
 			}
 		})
 	}
