@@ -46,8 +46,9 @@ func TestPairsStoresItsLimits(t *testing.T) {
 		f := pairFlags{format: "table"}
 		f.PairTests, f.Output = defaultPairTests(), filepath.Join(dir, c.name+".jsonl.zst")
 		f.MinGBps, f.MinBothGBps = c.min, c.both
+		path := ""
 		if c.profile != "" {
-			path := profile(c.name, c.profile)
+			path = profile(c.name, c.profile)
 			var err error
 			if f.Profile, err = readProfile(path); err != nil {
 				t.Fatal(err)
@@ -68,6 +69,9 @@ func TestPairsStoresItsLimits(t *testing.T) {
 		}
 		if out, errs, code := clitest.Run(t, "report", f.Output); code != c.exit {
 			t.Errorf("%s: report: status %d, want %d\n%s%s", c.name, code, c.exit, out, errs)
+		}
+		if out, _, _ := clitest.Run(t, "pairs", "--from", f.Output); !strings.Contains(out, path) {
+			t.Errorf("%s: the re-test lacks %s\n%s", c.name, path, out)
 		}
 	}
 }
@@ -121,7 +125,7 @@ func TestBuiltinProfilesSurviveBeingStored(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if back, err := profile.Parse(strings.NewReader(string(text)), name); err != nil || !reflect.DeepEqual(p, back) {
+		if back, err := profile.Restore(&record.PairLimits{Profile: string(text)}); err != nil || !reflect.DeepEqual(p, back) {
 			t.Errorf("%s: %v\n%s", name, err, text)
 		}
 	}

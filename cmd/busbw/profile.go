@@ -154,7 +154,12 @@ func readProfile(name string) (*profile.Profile, error) {
 		return nil, fmt.Errorf("--profile: %w", err)
 	}
 	defer in.Close()
-	return profile.Parse(in, name)
+	p, err := profile.Parse(in, name)
+	if err != nil {
+		return nil, err
+	}
+	p.Selector = name
+	return p, nil
 }
 
 // learnMargin parses "5%", as in compare and sweep, or the fraction "0.05", which earlier releases took.

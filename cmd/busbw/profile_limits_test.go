@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/cmd/busbw/clitest"
 	"busbw/reports/fmtutil"
 )
 
@@ -102,6 +103,22 @@ func TestLogBeyondTheLimits(t *testing.T) {
 		err = importFiles(&out, &out, []string{log}, fmtutil.TableFormat, "", profile)
 		if !errors.Is(err, c.err) || !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(out.String()), " ")) {
 			t.Errorf("%+v: %v\n%s", c, err, &out)
+		}
+	}
+}
+
+// A copy keeps the name of its original, and may be called anything.
+func TestRetestUsesTheGivenProfile(t *testing.T) {
+	text, _, _ := clitest.Run(t, "profile", "show", "hgx-h100-ndr")
+	text = strings.Replace(text, "at_least: 346.5", "at_least: 490", 1)
+	log := filepath.Join(top, "docs", "examples", "all_reduce.log")
+	for _, name := range []string{"hgx-h100-ndr", "auto", "mine"} {
+		file := describeIn(t, strings.Replace(text, "name: hgx-h100-ndr", "name: "+name, 1))
+		for _, command := range []string{"import", "report", "report --network 8x400"} {
+			out, _, status := clitest.Run(t, append(strings.Fields(command), "--profile", file, log)...)
+			if _, next, _ := strings.Cut(out, "\nnext "); status != exitFound || !strings.Contains(next, file) {
+				t.Errorf("%s with a profile named %s: status %d, next step %s", command, name, status, next)
+			}
 		}
 	}
 }

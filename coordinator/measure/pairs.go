@@ -92,7 +92,7 @@ func (f PairOptions) storedLimits() (*record.PairLimits, error) {
 		if err != nil {
 			return nil, fmt.Errorf("store profile %s with the results: %w", f.Profile.Name, err)
 		}
-		l.Profile = string(text)
+		l.Profile, l.ProfileFlag = string(text), f.Profile.Selector
 	}
 	if l == (record.PairLimits{}) {
 		return nil, nil

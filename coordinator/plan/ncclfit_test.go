@@ -291,11 +291,17 @@ func TestEveryProfilePredicts(t *testing.T) {
 }
 
 func TestFabricOfAProfile(t *testing.T) {
-	for name, want := range map[string]string{"aws-p5-efa": "efa", "p5_EFA2": "efa", "default": "infiniband"} {
-		p := &profile.Profile{Name: name, GPUs: &profile.GPUs{Count: 8, NVLinkGBps: 450}}
-		p.NICs = &profile.NICs{Count: 8, Gbps: 400, Link: "InfiniBand"}
-		if c, err := FromProfile(p); err != nil || c.NIC.Fabric != want {
-			t.Errorf("%s: %+v, %v; expected the fabric %s", name, c, err, want)
+	for _, c := range []struct{ name, nics, want string }{
+		{"aws-p5-efa", "", "efa"}, {"p5_EFA2", "", "efa"}, {"default", "", ""},
+		{"ib-not-efa", ", link: InfiniBand", "infiniband"}, {"efa", ", link: Ethernet", "roce"}, {"efa", ", fabric: tcp", "tcp"},
+	} {
+		p, err := profile.Parse(strings.NewReader("name: "+c.name+"\ngpus: {count: 8, nvlink_gb_per_s: 450, source: a}\n"+
+			"nics: {count: 8, gbps: 400, source: a"+c.nics+"}"), c.name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := FromProfile(p); err != nil || got.NIC.Fabric != c.want {
+			t.Errorf("%+v: %+v, %v", c, got, err)
 		}
 	}
 	p, err := profile.Builtin("aws-p5-efa")

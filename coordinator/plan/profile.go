@@ -36,14 +36,7 @@ func FromProfile(p *profile.Profile) (*Cluster, error) {
 	}
 	if n := p.NICs; n != nil {
 		c.Nodes, c.NICs, c.NIC.GBps = profileDomains*domainNodes, portsOf(p), exact(n.Gbps/8)
-		switch {
-		case n.Fabric != "":
-			c.NIC.Fabric = n.Fabric
-		case isReleasedEFAProfile(p):
-			c.NIC.Fabric = string(ncclmodel.EFA)
-		default:
-			c.NIC.Fabric = fabricOf(n.Link)
-		}
+		c.NIC.Fabric = cmp.Or(n.Fabric, fabricOf(n.Link))
 	}
 	if err := c.applyDefaults(); err != nil {
 		return nil, fmt.Errorf("%w: profile %s: %w", ErrDescription, p.Name, err)

@@ -19,7 +19,7 @@ import (
 const Auto = "auto"
 
 // NewAuto returns the profile Auto, which has no hardware and no limits yet.
-func NewAuto() *Profile { return &Profile{Name: Auto, auto: true} }
+func NewAuto() *Profile { return &Profile{Name: Auto, Selector: Auto, auto: true} }
 
 // IsAuto reports whether the profile, which may be nil, still waits for its hardware.
 func (p *Profile) IsAuto() bool { return p != nil && p.auto }
@@ -30,7 +30,7 @@ const asFound = "as found, not as ordered"
 // fromHardware builds the profile Auto. A known board gets the shared limits of its built-in profile, but none of a vendor.
 // Other hardware gets only those for its ports.
 func (p *Profile) fromHardware(found Found) *Profile {
-	out := &Profile{Name: Auto, AsFound: true, WarnPercent: new(0.0), NICs: p.NICs}
+	out := &Profile{Name: Auto, Selector: Auto, AsFound: true, WarnPercent: new(0.0), NICs: p.NICs}
 	g := found.gpus
 	var groups, title []string
 	if g.count > 0 {

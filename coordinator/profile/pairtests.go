@@ -3,7 +3,6 @@ package profile
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"busbw/collectives"
@@ -30,16 +29,25 @@ func (p *Profile) BesidePairs(results []record.Result) (out []record.Finding) {
 	return out
 }
 
-// Flags returns the flags that select the profile in a suggested command, each after a space. A profile does not know its
-// file, so FILE stands for that. It returns "" for nil.
+// Restore returns the profile that was stored with a pair test.
+func Restore(stored *record.PairLimits) (*Profile, error) {
+	p, err := Parse(strings.NewReader(stored.Profile), "in the results")
+	if err != nil {
+		return nil, err
+	}
+	if p.Selector = stored.ProfileFlag; p.Selector == "" && p.isBuiltin() {
+		p.Selector = p.Name
+	}
+	return p, nil
+}
+
+// Flags returns the flags that select the profile in a suggested command, each after a space. FILE stands for an unknown
+// Selector. It returns "" for nil.
 func (p *Profile) Flags() string {
 	if p == nil {
 		return ""
 	}
-	flags := " --profile FILE"
-	if p.Name == Auto || slices.Contains(Names(), p.Name) {
-		flags = " --profile " + textfmt.ShellQuote(p.Name)
-	}
+	flags := " --profile " + textfmt.ShellQuote(cmp.Or(p.Selector, "FILE"))
 	if !p.isOrdered() {
 		return flags
 	}

@@ -58,6 +58,10 @@ type Profile struct {
 	Limits  []Limit  `yaml:"limits"`
 	Notes   []Note   `yaml:"notes,omitempty"`
 
+	// Selector is the value of --profile that selects it: Auto, the name of a built-in profile, or a path. It is "" if that is
+	// unknown. Name is only a label, which a copy keeps.
+	Selector string `yaml:"-"`
+
 	auto       bool     // For has yet to build it
 	overridden []string // the limits whose at_least replaced their share
 
@@ -197,7 +201,7 @@ func decodeBuiltin(name string) (*Profile, error) {
 	if err != nil {
 		return nil, err
 	}
-	var p Profile
+	p := Profile{Selector: name}
 	return &p, document.Decode(text, &p)
 }
 
@@ -249,6 +253,7 @@ func Parse(in io.Reader, from string) (*Profile, error) {
 	if err := document.Decode(text, &p); err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrInvalid, from, err)
 	}
+	p.takeEFAFromName()
 	if err := p.complete(); err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrInvalid, from, err)
 	}

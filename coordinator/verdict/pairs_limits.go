@@ -58,7 +58,7 @@ func (f *PairJudge) restoreLimits(stored *record.PairLimits) (notes []string) {
 	}
 	if stored.Profile != "" {
 		var err error
-		if f.Profile, err = profile.Parse(strings.NewReader(stored.Profile), "in the results"); err != nil {
+		if f.Profile, err = profile.Restore(stored); err != nil {
 			notes = append(notes, fmt.Sprintf("not judged by the stored %v; give --profile", err))
 		} else {
 			restored, flags = append(restored, "profile "+f.Profile.Name), flags+f.Profile.Flags()

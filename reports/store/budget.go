@@ -151,7 +151,7 @@ func memorySize(r *record.Result) int {
 		n += int(unsafe.Sizeof(*i)) + len(i.Kind) + stringsSize(i.Nodes) + len(i.Verdict) + len(i.Remedy)
 	}
 	if r.PairLimits != nil {
-		n += int(unsafe.Sizeof(*r.PairLimits)) + len(r.PairLimits.Profile)
+		n += int(unsafe.Sizeof(*r.PairLimits)) + len(r.PairLimits.Profile) + len(r.PairLimits.ProfileFlag)
 	}
 	if r.Behind != nil {
 		n += int(unsafe.Sizeof(*r.Behind)) + len(r.Behind.Text)
