@@ -66,12 +66,10 @@ func readHostFile(path string) (string, error) {
 	}
 	defer f.Close()
 	text, err := textio.ReadAll(f, maxHostFile)
-	var list strings.Builder
-	for line := range strings.Lines(string(text)) {
-		names, _, _ := strings.Cut(line, "#")
-		list.WriteString(names + "\n")
+	if err != nil {
+		return "", err
 	}
-	return list.String(), err
+	return ssh.HostFileList(string(text))
 }
 
 func (c *clusterFlags) addSelectionFlags(fl *pflag.FlagSet) {

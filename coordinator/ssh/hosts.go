@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/cluster"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
@@ -69,6 +70,22 @@ func ParseNames(text string) (names []string, err error) {
 	return names, err
 }
 
+// HostFileList returns the text of a host file without its comments. It refuses a bare number, as in "gpu001 8", which
+// ssh would take for an IPv4 address.
+func HostFileList(text string) (string, error) {
+	var list strings.Builder
+	for i, line := range strings.Split(text, "\n") {
+		entries, _, _ := strings.Cut(line, "#")
+		for _, word := range element.FindAllString(entries, -1) {
+			if strings.Trim(word, "0123456789") == "" {
+				return "", fmt.Errorf("line %d: %.20s is a number, not a host; for a host's ranks, write HOST slots=%.20[2]s", i+1, word)
+			}
+		}
+		list.WriteString(entries + "\n")
+	}
+	return list.String(), nil
+}
+
 // maxExpanded allows for a host file with a line for each core.
 const maxExpanded = 256 * MaxHosts
 
@@ -91,7 +108,7 @@ func scanHosts(text string, add func(h Host, inRange bool) error) error {
 				err = add(h, inRange)
 			}
 			if err != nil {
-				return fmt.Errorf("%.80q: %w", words[0], err)
+				return fmt.Errorf("%.80q: %w", record.RedactValue("", words[0]), err) // USER:PASSWORD@HOST
 			}
 			words = words[end:]
 		}

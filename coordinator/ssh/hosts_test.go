@@ -110,3 +110,20 @@ func TestThePortReachesSSH(t *testing.T) {
 		t.Errorf("arguments: %q", got)
 	}
 }
+
+func TestAHostFileHasNoBareNumber(t *testing.T) {
+	for text, line := range map[string]string{
+		"gpu001 8\ngpu002 8": "line 1: 8 ", "# 2 nodes\r\n\r\na\r\nb\t16\r\n": "line 4: 16 ", "a\nb,4": "line 2: 4 ", "a\n08": "line 2: 08 ",
+		"a slots=8 8": "line 1: 8 ",
+	} {
+		if _, err := HostFileList(text); err == nil || !strings.HasPrefix(err.Error(), line) || !strings.Contains(err.Error(), "slots=") {
+			t.Errorf("%q: %v; want %s", text, err, line)
+		}
+	}
+	for text, want := range validLists() {
+		list, err := HostFileList(text + " # 8 GPUs")
+		if got, _ := ParseHosts(list); err != nil || !slices.Equal(got, want) {
+			t.Errorf("%q: %v, %v; want %v", text, got, err, want)
+		}
+	}
+}
