@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/collectives/ncclenv"
+	"busbw/coordinator/cluster"
 	"busbw/coordinator/document"
 	"busbw/reports/textio"
 )
@@ -53,13 +54,21 @@ func (n *nameList) UnmarshalYAML(decode func(any) error) error {
 	return nil
 }
 
-// readConfig reads a configuration file. Relative paths in it are relative to its directory.
-func readConfig(path string) (c config, err error) {
+// readConfig reads a configuration file. Relative paths in it are relative to its directory. A worker obeys it on behalf
+// of others, so it checks who can write the file.
+func readConfig(path string, ofWorker bool) (c config, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return c, fmt.Errorf("settings: %w", err)
 	}
 	defer f.Close()
+	info, err := f.Stat()
+	if err == nil && ofWorker {
+		err = cluster.CheckWriters(path, info)
+	}
+	if err != nil {
+		return c, fmt.Errorf("settings: %w", err)
+	}
 	text, err := textio.ReadAll(f, maxConfig)
 	if err != nil {
 		return c, fmt.Errorf("settings: %w", err)
@@ -70,7 +79,7 @@ func readConfig(path string) (c config, err error) {
 	var keys map[string]any
 	if document.Decode(text, &keys) == nil {
 		if _, set := keys["trusted-dirs"]; set && c.TrustedDirs == "" {
-			c.TrustedDirs = "none" // an empty list must not lift the restriction
+			c.TrustedDirs = "none" // an empty list must not mean the default
 		}
 	}
 	if c.SecretFile != "" && !filepath.IsAbs(c.SecretFile) {
@@ -110,7 +119,7 @@ func (c *clusterFlags) applyEnvAndConfig(fl *pflag.FlagSet) error {
 	other := namesOtherTarget && !fl.Changed("join")
 	path, file := cmp.Or(c.config, os.Getenv("BUSBW_CONFIG")), map[string]string{}
 	if !other {
-		read, err := readConfig(cmp.Or(path, configPath))
+		read, err := readConfig(cmp.Or(path, configPath), c.command == "worker")
 		if err != nil && (path != "" || !errors.Is(err, fs.ErrNotExist)) {
 			return usageError{err}
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/worker/agent"
 )
 
 // resolveConfig returns the settings that result from a command line, the environment and a configuration file.
@@ -73,7 +74,7 @@ func TestConfigValues(t *testing.T) {
 		{"join: a", "trusted-dirs", ""},
 	} {
 		clitest.WriteFile(t, path, c.text)
-		if got, err := readConfig(path); err != nil || got.values()[c.key] != c.want {
+		if got, err := readConfig(path, true); err != nil || got.values()[c.key] != c.want {
 			t.Errorf("%q: %v, %v; want %s %q", c.text, got.values(), err, c.key, c.want)
 		}
 	}
@@ -97,4 +98,29 @@ func TestConfigRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused(t, "no such file", "members", "--config", path)
+}
+
+// A worker refuses settings that anyone can write. A command runs as its user, who chose them.
+func TestWorkerRefusesAnOpenConfig(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "worker.yaml")
+	clitest.WriteFile(t, path, "join: a\n")
+	for mode, isRefused := range map[os.FileMode]bool{0o644: false, 0o664: false, 0o646: true} {
+		if err := os.Chmod(path, mode); err != nil {
+			t.Fatal(err)
+		}
+		_, ofWorker := resolveConfig(t, "worker --config "+path)
+		_, ofCommand := resolveConfig(t, "run --config "+path)
+		if (ofWorker != nil) != isRefused || ofCommand != nil {
+			t.Errorf("mode %o: worker: %v; command: %v", mode, ofWorker, ofCommand)
+		}
+	}
+}
+
+func TestDeploymentsTrustTheDefaultDirs(t *testing.T) {
+	const manifests = "../../docs/deploy/kubernetes/"
+	for _, path := range []string{"packaging/busbw-worker.service", manifests + "workers.yaml", manifests + "helm/templates/_values.tpl"} {
+		if text, err := os.ReadFile(path); err != nil || !strings.Contains(string(text), agent.ServiceDirs) {
+			t.Errorf("%s does not trust %s; %v", path, agent.ServiceDirs, err)
+		}
+	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/launch"
 	"busbw/coordinator/slurm"
 	"busbw/reports/record"
 	"busbw/worker/agent"
@@ -127,7 +128,7 @@ func (c *clusterFlags) setFromStep(cmd *cobra.Command, step slurm.Step) error {
 func (c *clusterFlags) runFirstTask(cmd *cobra.Command, step slurm.Step, seed string, run func() error) (err error) {
 	worker, err := slurm.StartWorker([]string{
 		"--secret-file=" + c.secretFile, "--advertise=" + c.advertise, "--iface=" + c.iface,
-		"--bind=" + c.bind, "--data-ports=" + c.dataPorts, "--name=" + step.Node,
+		"--bind=" + c.bind, "--data-ports=" + c.dataPorts, "--name=" + step.Node, "--" + launch.OwnWorkerFlag,
 	}, cmd.ErrOrStderr())
 	if err != nil {
 		return err
@@ -155,7 +156,7 @@ func (c *clusterFlags) runFirstTask(cmd *cobra.Command, step slurm.Step, seed st
 
 // runOtherTask serves as a worker until the first task's command has left the cluster.
 func (c *clusterFlags) runOtherTask(cmd *cobra.Command, step slurm.Step, seed string) error {
-	secret, err := cluster.ReadSecret(c.secretFile)
+	secret, err := cluster.ReadWorkerSecret(c.secretFile)
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func TestInstall(t *testing.T) {
 	if !strings.Contains(string(unit), "\nCacheDirectory=busbw\nEnvironment=CUDA_CACHE_PATH=/var/cache/busbw\n") {
 		t.Errorf("the driver's JIT cache is not in the directory that systemd makes writable: %s", unit)
 	}
-	if c, err := readConfig(filepath.Join(dest, "opt/busbw/share/doc/busbw/worker.yaml")); err != nil || c.SecretFile == "" {
+	if c, err := readConfig(filepath.Join(dest, "opt/busbw/share/doc/busbw/worker.yaml"), true); err != nil || c.SecretFile == "" {
 		t.Errorf("%+v, %v", c, err)
 	}
 	if out, err := exec.Command(script, "--remove", dest, "/opt/busbw").CombinedOutput(); err != nil || len(files()) > 0 {

@@ -346,7 +346,7 @@ func checkStoredWorkerSettings(t *testing.T, f releaseFiles) {
 		"worker.yaml": {SecretFile: key},
 		"all.yaml":    {SecretFile: key, Join: "gpu-01,gpu-02", Iface: "ib0", Advertise: "10.0.0.7", DataPorts: "7950-7999"},
 	} {
-		if got, err := readConfig(f.path(name)); err != nil || got != want {
+		if got, err := readConfig(f.path(name), false); err != nil || got != want {
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, want)
 		}
 	}

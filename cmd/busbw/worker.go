@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/launch"
 	"busbw/worker/agent"
 	"busbw/worker/check"
 	"busbw/worker/node"
@@ -21,6 +22,7 @@ func workerCommand() *cobra.Command {
 	var c clusterFlags
 	var ranks int
 	var name, least, metrics, trusted string
+	var isOwn bool
 	var level slog.Level
 	cmd := &cobra.Command{
 		Use:   "worker",
@@ -29,7 +31,7 @@ func workerCommand() *cobra.Command {
 process with this node's ranks. It runs one job at a time, and survives a job's crash.
 
 Its NCCL_*, FI_*, OFI_NCCL_*, UCX_* and SHARP_* variables are defaults for every job.
-Without --trusted-dirs, whoever has the secret can make it write or load any file.
+A job may name files, libraries and plugins only in the directories of --trusted-dirs.
 
 It logs membership changes and jobs to standard error, with each job's owner,
 variables, duration and outcome.`,
@@ -62,7 +64,10 @@ variables, duration and outcome.`,
 			if err != nil {
 				return usageError{fmt.Errorf("%s %q: %w", c.sourceOf("trusted-dirs"), trusted, err)}
 			}
-			secret, err := cluster.ReadSecret(c.secretFile)
+			if isOwn {
+				dirs = agent.TrustedDirs{}
+			}
+			secret, err := cluster.ReadWorkerSecret(c.secretFile)
 			if err != nil {
 				return err
 			}
@@ -79,7 +84,10 @@ variables, duration and outcome.`,
 	cmd.Flags().IntVar(&ranks, "ranks", 0, "ranks that this node offers (default: one per NVIDIA GPU, or else one per CPU)")
 	cmd.Flags().StringVar(&name, "name", "", "name to show instead of the host name")
 	cmd.Flags().StringVar(&trusted, "trusted-dirs", "",
-		"DIR,DIR or none: jobs may name files, libraries and plugins only in these directories (default: anywhere)")
+		"DIR,DIR or none: jobs may name files, libraries and plugins only in these directories (default "+agent.ServiceDirs+
+			", and that of busbw's tuner plugin)")
+	cmd.Flags().BoolVar(&isOwn, launch.OwnWorkerFlag, false, "a command has started this worker for itself")
+	hideFlags(cmd.Flags(), launch.OwnWorkerFlag)
 	return cmd
 }
 

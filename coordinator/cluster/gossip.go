@@ -139,7 +139,7 @@ func StartGossip(o GossipOptions) (*Gossip, error) {
 			net.JoinHostPort(cfg.BindAddr, strconv.Itoa(cfg.BindPort)), err)
 	}
 	if o.Secret.path != "" {
-		go g.followSecret(o.Secret.path, cmp.Or(o.pollInterval, secretPollInterval))
+		go g.followSecret(o.Secret, cmp.Or(o.pollInterval, secretPollInterval))
 	}
 	if o.Self.Follows {
 		go g.keepFollowing()

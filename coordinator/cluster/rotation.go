@@ -43,7 +43,7 @@ func installKeys(ring *memberlist.Keyring, s Secret) (removed bool, err error) {
 }
 
 // followSecret applies changes of the secret's files until gossip stops. While they are invalid, the keys stay.
-func (g *Gossip) followSecret(path string, interval time.Duration) {
+func (g *Gossip) followSecret(first Secret, interval time.Duration) {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for failing := false; ; {
@@ -52,7 +52,7 @@ func (g *Gossip) followSecret(path string, interval time.Duration) {
 			return
 		case <-tick.C:
 		}
-		s, err := ReadSecret(path)
+		s, err := readSecret(first.path, first.ofWorker)
 		if err == nil {
 			err = g.setSecret(s)
 		}

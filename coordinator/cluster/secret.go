@@ -30,6 +30,7 @@ type Secret struct {
 	bytes    []byte
 	accepted [][]byte // other keys that peers may use, while the key is being replaced
 	path     string   // the file to watch for changes; empty if it is not a regular file
+	ofWorker bool     // its files must pass CheckWriters
 }
 
 // Suffixes of the optional files beside a secret's file, whose keys are accepted too.
@@ -60,15 +61,20 @@ const (
 )
 
 // ReadSecret reads a secret from a file, and the accepted keys from the files beside it.
-func ReadSecret(path string) (Secret, error) {
-	var s Secret
+func ReadSecret(path string) (Secret, error) { return readSecret(path, false) }
+
+// ReadWorkerSecret is like ReadSecret, and also applies CheckWriters. A command does not, so that sudo works with a user's key.
+func ReadWorkerSecret(path string) (Secret, error) { return readSecret(path, true) }
+
+func readSecret(path string, ofWorker bool) (Secret, error) {
+	s := Secret{ofWorker: ofWorker}
 	suffixes := []string{""}
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
 		s.path = path
 		suffixes = []string{newKeySuffix, "", oldKeySuffix} // the way that a key moves, so none is missed while it does
 	}
 	for _, suffix := range suffixes {
-		key, err := readKey(path + suffix)
+		key, err := readKey(path+suffix, ofWorker)
 		switch {
 		case suffix != "" && errors.Is(err, fs.ErrNotExist):
 		case err != nil:
@@ -84,7 +90,7 @@ func ReadSecret(path string) (Secret, error) {
 
 // readKey reads a key from a file, ignoring surrounding whitespace. Only the owner may have access to the file, except
 // that a file owned by root may be group-readable.
-func readKey(path string) ([]byte, error) {
+func readKey(path string, ofWorker bool) ([]byte, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("secret: %w; all nodes need the same one; make it once: openssl rand -hex 32 > %s && %s",
@@ -113,6 +119,9 @@ func readKey(path string) ([]byte, error) {
 	}
 	if mode := info.Mode().Perm(); mode&others != 0 {
 		return nil, fmt.Errorf("secret %s: other users can read or change it (mode %04o): %s", path, mode, protectCommand(path))
+	}
+	if err := CheckWriters(path, info); err != nil && ofWorker {
+		return nil, fmt.Errorf("secret %w", err)
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxSecret+1))
 	if err != nil {

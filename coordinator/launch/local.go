@@ -78,13 +78,16 @@ func StartLocal(ctx context.Context, o LocalOptions) (l *Local, err error) {
 		}
 		// Ignore the machine's worker.yaml. The log is kept only for errors.
 		args := []string{"worker", "--config=", "--log-level=warn", "--bind", bind.String(), "--join", l.Addr(), "--secret-file", path,
-			"--ranks", strconv.Itoa(o.Ranks), "--name", name}
+			"--ranks", strconv.Itoa(o.Ranks), "--name", name, "--" + OwnWorkerFlag}
 		if err := l.spawn(exe, args); err != nil {
 			return l, fmt.Errorf("local worker %d: %w", i, err)
 		}
 	}
 	return l, l.waitReady(ctx, o.Nodes)
 }
+
+// OwnWorkerFlag is the hidden flag of a worker that a command starts for itself. It runs as the same user, so its jobs may name any file.
+const OwnWorkerFlag = "own"
 
 func (l *Local) spawn(exe string, args []string) error {
 	w := &localWorker{cmd: exec.Command(exe, args...), gone: make(chan struct{})}

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
+	"busbw/worker/nccl/tuner"
 )
 
 // TrustedDirs limits the files that a job's variables may name: those that the worker's own environment names in the
@@ -28,10 +29,25 @@ type TrustedDirs struct {
 // noDirs is the value of --trusted-dirs that lists no directory.
 const noDirs = "none"
 
-// ParseTrustedDirs parses a comma-separated list of absolute directories, or "none". The empty text allows all files.
+// ServiceDirs are the directories that the systemd unit and the Kubernetes manifests trust.
+const ServiceDirs = "/usr/lib/busbw,/etc/busbw/nccl"
+
+// defaultTrustedDirs returns ServiceDirs, and the directory of the tuner plugin if there is one.
+func defaultTrustedDirs(plugin string, hasPlugin bool) TrustedDirs {
+	t := TrustedDirs{enabled: true, dirs: strings.Split(ServiceDirs, ",")}
+	if dir := filepath.Dir(plugin); hasPlugin && !slices.Contains(t.dirs, dir) {
+		t.dirs = append(t.dirs, dir)
+	}
+	return t
+}
+
+// ParseTrustedDirs parses a comma-separated list of absolute directories, or "none". The empty text means the default.
 func ParseTrustedDirs(list string) (TrustedDirs, error) {
-	t := TrustedDirs{enabled: list != ""}
-	if list == "" || list == noDirs {
+	t := TrustedDirs{enabled: true}
+	switch list {
+	case "":
+		return defaultTrustedDirs(tuner.Installed()), nil
+	case noDirs:
 		return t, nil
 	}
 	for dir := range strings.SplitSeq(list, ",") {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/launch"
+	"busbw/worker/nccl/tuner"
 )
 
 // trustedTree returns a directory that holds "lib", which is trusted, and "lib2" and "other", which are not.
@@ -107,15 +108,27 @@ func TestUntrustedValues(t *testing.T) {
 }
 
 func TestParseTrustedDirs(t *testing.T) {
-	for list, valid := range map[string]bool{"": true, "none": true, "/a,/b": true, "a": false, "/a,": false, "/a:/b": false} {
+	for list, valid := range map[string]bool{"none": true, "/a,/b": true, "a": false, "/a,": false, "/a:/b": false} {
 		dirs, err := ParseTrustedDirs(list)
-		if (err == nil) != valid || valid && (dirs.String() != list || dirs.enabled != (list != "")) {
+		if (err == nil) != valid || valid && (dirs.String() != list || !dirs.enabled) {
 			t.Errorf("%q: %+v, %v", list, dirs, err)
 		}
 	}
 	dirs, _ := ParseTrustedDirs("none")
 	if f, err := os.Create(filepath.Join(dirs.workDir(), "word")); err == nil {
 		t.Errorf("a runner can create %s", f.Name())
+	}
+}
+
+func TestDefaultTrustedDirs(t *testing.T) {
+	for plugin, want := range map[string]string{"": ServiceDirs, tuner.Packaged: ServiceDirs, "/opt/b/" + tuner.Library: ServiceDirs + ",/opt/b"} {
+		if got := defaultTrustedDirs(plugin, plugin != "").String(); got != want {
+			t.Errorf("with the plugin %q: %s, want %s", plugin, got, want)
+		}
+	}
+	dirs, err := ParseTrustedDirs("")
+	if err != nil || dirs.restrict(map[string]string{"NCCL_DEBUG_FILE": t.TempDir() + "/a.log"}, nil) == nil {
+		t.Errorf("by default, a job may write anywhere; %v", err)
 	}
 }
 

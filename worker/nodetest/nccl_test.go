@@ -90,7 +90,7 @@ func TestRealNCCLChoosesAlike(t *testing.T) {
 			if c.ranks == 0 {
 				c.ranks = len(machines[0].gpus)
 			}
-			join := startFrom(t, libraries, network, []string{"--ranks", strconv.Itoa(c.ranks)}, machines...)
+			join := startFrom(t, libraries, network, []string{"--ranks", strconv.Itoa(c.ranks), "--trusted-dirs", dir}, machines...)
 			native, told := c.run(t, dir, record.NativeEngine, join)
 			c.run(t, dir, record.NCCLEngine, join)
 			own, reference := choicesOfBusbw(native, c.ranks), choicesOfNCCL(t, dir, machines, c.ranks)
