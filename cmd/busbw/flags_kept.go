@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/coordinator/accept"
+	"busbw/reports/record/cmdline"
 	"busbw/reports/textfmt"
 )
 
@@ -56,7 +57,7 @@ func givenFlags(fl *pflag.FlagSet, keep func(name string) bool) string {
 		if f.NoOptDefVal != "" {
 			separator = "="
 		}
-		words = append(words, "--"+f.Name+separator+textfmt.ShellQuote(value))
+		words = append(words, "--"+f.Name+separator+textfmt.ShellQuote(cmdline.Value(f.Name, value)))
 	})
 	return strings.Join(words, " ")
 }

@@ -18,6 +18,7 @@ import (
 	"busbw/coordinator/ssh"
 	"busbw/reports/nodename"
 	"busbw/reports/record"
+	"busbw/reports/record/cmdline"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/nccl/tuner"
@@ -40,11 +41,11 @@ type sshFlags struct {
 
 // sshProgramFlags returns the flags that name a program to run. sweep --resume asks for them again, so that it never runs a program
 // that a stored file names.
-func sshProgramFlags() []string { return []string{"ssh-command", "ssh-program"} }
+func sshProgramFlags() []string { return []string{cmdline.SSHCommandFlag, "ssh-program"} }
 
 func (s *sshFlags) add(fl *pflag.FlagSet) {
 	fl.Var(&s.hosts, "ssh", "start the workers on these hosts through ssh: gpu[01-16], a:8,b:8 with slots, or ./HOSTFILE")
-	fl.StringVar(&s.command, "ssh-command", "", "the ssh program with its options, such as 'ssh -p 2222' (default ssh)")
+	fl.StringVar(&s.command, cmdline.SSHCommandFlag, "", "the ssh program with its options, such as 'ssh -p 2222' (default ssh)")
 	fl.StringVar(&s.program, "ssh-program", "", "path of a busbw that the hosts of --ssh have (default: they get a copy of this one)")
 	fl.BoolVar(&s.sudo, "sudo", false, "with --ssh: let the checks read ACS and the kernel log through sudo -n")
 }
@@ -53,7 +54,7 @@ func (s *sshFlags) add(fl *pflag.FlagSet) {
 func (s *sshFlags) words() string {
 	text := "--ssh " + textfmt.ShellQuote(s.hosts.String())
 	if s.command != "" {
-		text += " --ssh-command " + textfmt.ShellQuote(s.command)
+		text += " " + cmdline.Flag(cmdline.SSHCommandFlag, s.command)
 	}
 	if s.program != "" {
 		text += " --ssh-program " + textfmt.ShellQuote(s.program)
@@ -92,7 +93,10 @@ func (c *clusterFlags) checkSSH(fl *pflag.FlagSet) error {
 		}
 	}
 	if words, err := textio.ShellWords(c.ssh.command); err != nil || len(words) == 0 && c.ssh.command != "" {
-		return fmt.Errorf("--ssh-command %q: expected a program and its options", c.ssh.command)
+		return errors.New("--ssh-command: expected a program and its options, with each quotation mark closed")
+	}
+	if c.ssh.command == record.Redacted {
+		return errors.New("--ssh-command may hold a secret, so busbw did not repeat it: replace " + record.Redacted + " by your command")
 	}
 	if strings.HasPrefix(c.ssh.program, "-") || textfmt.Printable(c.ssh.program) != c.ssh.program {
 		return fmt.Errorf("--ssh-program %q: expected the path of a program", c.ssh.program)

@@ -95,3 +95,16 @@ func TestSSHForwardsTheVariablesOfDrivers(t *testing.T) {
 		t.Errorf("%v, %v", o.DriverVariables, err)
 	}
 }
+
+// Release 0.13 stored the command whole.
+func TestResumeRepeatsNoStoredPassword(t *testing.T) {
+	stored := &measure.Manifest{Flags: map[string][]string{"ssh": {"a"}, "ssh-command": {"sshpass -p planted ssh"}}}
+	err := restoreFlags(stored, sweepCommand().Flags())
+	if err == nil || strings.Contains(err.Error(), "planted") || !strings.Contains(err.Error(), "--ssh-command") {
+		t.Error(err)
+	}
+	if got := resumeCommand([]string{"busbw", "run", "--ssh-command", "sshpass -p planted ssh"}, "f"); strings.Contains(got, "planted") {
+		t.Error(got)
+	}
+	refused(t, "by your command", "run", "--ssh", "a", "--ssh-command", "(redacted)")
+}

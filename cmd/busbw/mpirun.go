@@ -3,10 +3,8 @@ package main
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/cmdline"
 )
 
 // mpirunWarning returns a warning if this process is the first of several tasks of mpirun, or else "". args lacks the program.
@@ -20,7 +18,7 @@ func mpirunWarning(getenv func(string) string, args []string) string {
 		if rank, _ := strconv.Atoi(getenv(names.rank)); tasks > 1 && rank == 0 {
 			return fmt.Sprintf("each of the %d tasks of mpirun measures only its own machine. To measure between the nodes, "+
 				"run this once, without mpirun and with its host list: busbw %s --ssh HOSTS",
-				tasks, strings.Join(sliceutil.Map(args, textfmt.ShellQuote), " "))
+				tasks, cmdline.Line(args))
 		}
 	}
 	return ""

@@ -15,6 +15,7 @@ import (
 	"busbw/reports/atomicfile"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/record/cmdline"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
 )
@@ -105,7 +106,7 @@ func (f *runFlags) writeJSONReports(errs io.Writer, results []record.Result) err
 			path = strings.TrimSuffix(path, jsonSuffix) + "." + test.Name() + jsonSuffix
 		}
 		path = unusedName(path)
-		if err := atomicfile.Create(path, func(w io.Writer) error { return test.WriteJSON(w, os.Args) }); err != nil {
+		if err := atomicfile.Create(path, func(w io.Writer) error { return test.WriteJSON(w, cmdline.Args(os.Args)) }); err != nil {
 			return fmt.Errorf("-J: %w", err)
 		}
 		terminal.Notice(errs, "JSON report of "+test.Name()+" in "+path)

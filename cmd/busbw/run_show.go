@@ -18,6 +18,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/record/cmdline"
 	"busbw/reports/render"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
@@ -181,9 +182,9 @@ func testFlagsOf(fl *pflag.FlagSet, without ...string) string {
 
 // resumeCommand returns the command line that continues a run.
 func resumeCommand(args []string, path string) string {
-	words := append([]string{"busbw"}, sliceutil.Map(args[1:], textfmt.ShellQuote)...)
-	if text := strings.Join(words, " "); strings.Contains(text, "--resume") {
+	text := "busbw " + cmdline.Line(args[1:])
+	if strings.Contains(text, "--resume") {
 		return text
 	}
-	return strings.Join(append(words, "--resume", textfmt.ShellQuote(path)), " ")
+	return text + " " + cmdline.Flag("resume", path)
 }

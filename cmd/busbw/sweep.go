@@ -15,7 +15,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/cmdline"
 )
 
 // sweepFlags are the flags of busbw sweep.
@@ -206,7 +206,7 @@ func storedFlags(fl *pflag.FlagSet) map[string][]string {
 			out[f.Name] = list.GetSlice()
 			return
 		}
-		out[f.Name] = []string{f.Value.String()}
+		out[f.Name] = []string{cmdline.Value(f.Name, f.Value.String())}
 	})
 	return out
 }
@@ -223,7 +223,7 @@ func restoreFlags(m *measure.Manifest, fl *pflag.FlagSet) error {
 			continue
 		}
 		if slices.Contains(sshProgramFlags(), name) { // the directory may be somebody else's
-			return fmt.Errorf("busbw runs no program that a file names: add --%s %s, if that is yours", name, textfmt.ShellQuote(values[0]))
+			return fmt.Errorf("the sweep had %s, and busbw runs no program that a file names: give --%s again", cmdline.Flag(name, values[0]), name)
 		}
 		f.Changed = true
 		if list, ok := f.Value.(pflag.SliceValue); ok {

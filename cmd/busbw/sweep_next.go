@@ -11,7 +11,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/compare"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/cmdline"
 )
 
 // followUp returns the sweep that could turn an unused gain into advice, and the text of its matrix file. Both are
@@ -39,7 +39,7 @@ func (c *clusterFlags) followUp(s *measure.SweepResult, t *compare.Tuning) (next
 	command := "busbw sweep"
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
 		if len(flags[name]) > 0 {
-			command += " " + textfmt.ShellQuote("--"+name+"="+strings.Join(flags[name], ","))
+			command += " " + cmdline.Line([]string{"--" + name + "=" + strings.Join(flags[name], ",")})
 		}
 	}
 	return next + c.withLauncher(command), matrix

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/document"
 	"busbw/coordinator/measure"
 	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 )
 
@@ -39,7 +40,7 @@ func flagError(c *cobra.Command, err error) error {
 		if value.GetFlag().Shorthand != "" {
 			name = "-" + value.GetFlag().Shorthand + ", " + name
 		}
-		err = fmt.Errorf("%s %q: %s", name, value.GetValue(), want)
+		err = fmt.Errorf("%s %q: %s", name, record.RedactValue("", value.GetValue()), want) // --ssh USER:PASSWORD@HOST
 	case errors.As(err, &absent):
 		var known []string
 		c.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, f.Name) })

@@ -152,6 +152,9 @@ func (m *Matrix) Variants(env []string) (all []Variant, notes []string, err erro
 		}
 	}
 	m.overlay(base, m.Base)
+	if err := m.checkNoSecretVaries(base); err != nil {
+		return nil, nil, err
+	}
 	combos, notes, err := m.combinations()
 	if err != nil {
 		return nil, nil, err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/record/cmdline"
 )
 
 // sshArguments returns the command line that starts a shell on a host. ssh keeps the first value of an option, so those of the
@@ -35,6 +36,7 @@ func sshArguments(command []string, h Host) []string {
 // A connection is an ssh process, or the worker of this machine.
 type connection struct {
 	cmd      *exec.Cmd
+	command  []string // the part of cmd that the user gave
 	stdin    *os.File
 	stdout   *os.File
 	messages *bufio.Reader // of stdout
@@ -43,7 +45,7 @@ type connection struct {
 }
 
 // connect starts cmd. It gets a session of its own, so that Ctrl-C does not reach it, and a jump host cannot prompt.
-func connect(spawner *launch.Spawner, cmd *exec.Cmd) (*connection, error) {
+func connect(spawner *launch.Spawner, cmd *exec.Cmd, command []string) (*connection, error) {
 	theirInput, stdin, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -54,7 +56,8 @@ func connect(spawner *launch.Spawner, cmd *exec.Cmd) (*connection, error) {
 		return nil, errors.Join(err, stdin.Close())
 	}
 	defer theirOutput.Close()
-	c := &connection{cmd: cmd, stdin: stdin, stdout: stdout, messages: bufio.NewReader(stdout), exited: make(chan struct{})}
+	c := &connection{cmd: cmd, command: command, stdin: stdin, stdout: stdout, messages: bufio.NewReader(stdout),
+		exited: make(chan struct{})}
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = theirInput, theirOutput, &c.stderr
 	cmd.WaitDelay = time.Second // in case a grandchild holds the pipe
 	if err := spawner.StartDetached(cmd); err != nil {
@@ -107,12 +110,17 @@ func (c *connection) closePipes() {
 	c.stdout.Close()
 }
 
+// errorOutput returns the end of standard error, without the secrets of the user's command.
+func (c *connection) errorOutput() string {
+	return cmdline.HideSSHCommand(c.stderr.String(), c.command)
+}
+
 // lastWords returns why the process has exited.
 func (c *connection) lastWords() string {
 	if crash := c.stderr.Crash(); crash != "" {
-		return lastLine(crash)
+		return lastLine(cmdline.HideSSHCommand(crash, c.command))
 	}
-	if line := lastLine(c.stderr.String()); line != "" {
+	if line := lastLine(c.errorOutput()); line != "" {
 		return strings.TrimPrefix(line, "busbw: ")
 	}
 	return c.cmd.ProcessState.String()

@@ -112,7 +112,7 @@ func (h *handshake) explainEnd(err error) *Failure {
 	h.close(stopTimeout)
 	switch {
 	case !h.isLoggedIn:
-		cause, reason := explainLogin(h.stderr.String())
+		cause, reason := explainLogin(h.errorOutput())
 		return h.fail(cause, cmp.Or(reason, "the login ended without starting a shell: "+h.lastWords()))
 	case h.cmd.ProcessState.ExitCode() == sshError:
 		return h.fail(Stalled, "the connection ended: "+h.lastWords())

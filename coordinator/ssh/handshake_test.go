@@ -57,7 +57,7 @@ func (h *shellHost) start(program string) (string, *Failure) {
 	defer spawner.Close()
 	cmd := exec.Command("sh", "-c", h.shell)
 	cmd.Env = []string{"HOME=" + h.home, "TMPDIR=" + h.tmp, "PATH=" + h.home + ":" + os.Getenv("PATH")}
-	c, err := connect(spawner, cmd)
+	c, err := connect(spawner, cmd, nil)
 	h.must(err)
 	defer c.stop()
 	shake := &handshake{connection: c, build: b, order: Order{Secret: "0123456789abcdef"}, timeout: time.Minute,

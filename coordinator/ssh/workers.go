@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/reports/nodename"
+	"busbw/reports/record/cmdline"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -101,6 +102,9 @@ func prepare(o Options) (w *Workers, err error) {
 	w.order = Order{Secret: cluster.NewKey(), EveryGPU: o.EveryGPU, Ports: o.Ports, Sudo: o.Sudo, Env: forwardedVariables(o.DriverVariables)}
 	w.order.Dir, _ = os.Getwd() // without one, the workers stay at home
 	if _, err := exec.LookPath(w.command()[0]); err != nil {
+		if !cmdline.IsProgram(w.command()[0]) { // the error would repeat it
+			return nil, errors.New("--ssh-command must begin with a program; to set a variable, export it")
+		}
 		return nil, fmt.Errorf("%w; install OpenSSH's client, or name it with --ssh-command", err)
 	}
 	if w.Secret, err = cluster.SecretOf(w.order.Secret); err != nil {
@@ -218,7 +222,7 @@ func (w *Workers) try(ctx context.Context, x *worker, isDirect bool, pending cha
 	}
 	err := ctx.Err()
 	if err == nil {
-		h.connection, err = connect(w.spawner, cmd)
+		h.connection, err = connect(w.spawner, cmd, w.command())
 	}
 	if err != nil {
 		x.failure = h.fail(NoLogin, err.Error())

@@ -11,6 +11,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/record/cmdline"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
@@ -47,7 +48,7 @@ func ReadAttachments(r io.Reader, name string) (a conclusion.Attachments, err er
 	if bytes.Count(text, []byte("{")) > maxFindings || bytes.Count(text, []byte(",")) > maxValues {
 		return a, fmt.Errorf("%s: more than %d findings or %d values: split the file", name, maxFindings, maxValues)
 	}
-	return ParseAttachments(text, name)
+	return ParseAttachments(cmdline.RedactStored(text), name)
 }
 
 // ParseAttachments is ReadAttachments without its limits, for text that this process has made.
