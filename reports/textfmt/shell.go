@@ -29,3 +29,12 @@ func ShellQuote(v string) string {
 	}
 	return "$'" + b.String() + "'" // POSIX.1-2024, 2.2.4; bash and zsh
 }
+
+// ShellUnquote reverses ShellQuote for a word in single quotes. It returns any other word as it is.
+func ShellUnquote(word string) string {
+	inner, isQuoted := strings.CutPrefix(word, "'")
+	if !isQuoted {
+		return word
+	}
+	return strings.ReplaceAll(strings.TrimSuffix(inner, "'"), `'\''`, "'")
+}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/lazyregexp"
+	"busbw/reports/textfmt"
 )
 
 var (
@@ -37,8 +38,8 @@ func RedactStored(report []byte) []byte {
 // redactText applies Value to the commands in a text.
 func redactText(text string) string {
 	for _, m := range quotedSSHCommand.FindAllStringSubmatch(text, -1) {
-		value := strings.TrimSuffix(strings.TrimPrefix(m[1], "'"), "'") // $'…' keeps its $, and so is no plain ssh
-		text = strings.Replace(text, m[0], Flag(SSHCommandFlag, strings.ReplaceAll(value, `'\''`, "'")), 1)
+		value := textfmt.ShellUnquote(m[1]) // $'…' keeps its $, and so is no plain ssh
+		text = strings.Replace(text, m[0], Flag(SSHCommandFlag, value), 1)
 	}
 	return text
 }
