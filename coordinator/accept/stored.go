@@ -9,6 +9,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/guard"
 	"busbw/reports/record"
+	"busbw/reports/record/cmdline"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -27,7 +28,7 @@ func (r *Report) WithScreen() *Report {
 // and results are the measurements beside it.
 func ParseReport(text []byte, accepted *conclusion.Acceptance, results []record.Result) (*Report, error) {
 	r := &Report{}
-	if err := json.Unmarshal(text, r); err != nil {
+	if err := json.Unmarshal(cmdline.RedactStored(text), r); err != nil {
 		return nil, fmt.Errorf("expected the report of an acceptance: %w", err)
 	}
 	if r.Screen == nil {

@@ -134,7 +134,7 @@ func TestSweepOfLibraries(t *testing.T) {
 		}
 	}
 	seed, _ := startWorkerWith(t, "a", key, "", "CUDA_VISIBLE_DEVICES=0", "BUSBW_TRUSTED_DIRS="+trusted)
-	_, log := startWorkerWith(t, "b", key, seed, "CUDA_VISIBLE_DEVICES=1")
+	_, log := startWorkerWith(t, "b", key, seed, "CUDA_VISIBLE_DEVICES=1", "BUSBW_TRUSTED_DIRS="+trusted)
 	matrix := filepath.Join(t.TempDir(), "matrix.yaml")
 	clitest.WriteFile(t, matrix, "engine: nccl\nvariants: [{name: new, env: {library: "+trusted+"}}, {name: local, env: {register: local}}, "+
 		"{name: efa, env: {FI_PROVIDER: efa}}, {name: elsewhere, env: {library: /opt/libnccl.so.2}}, {name: graph, env: {graphs: 2}}]")
