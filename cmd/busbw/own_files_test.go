@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -95,7 +96,7 @@ func fabricText(leafPort int) string {
 
 // Each writing command meets a file that is not its own, under each name that it writes.
 func TestNoCommandChangesAnotherFile(t *testing.T) {
-	log, matrix := allReduceLog(loggedH100, 480, ""), "matrix: {NCCL_PROTO: [LL, Simple]}\n"
+	log, matrix := allReduceLog(loggedH100, 480, ""), "matrix: {NCCL_MAX_CTAS: [1, 2]}\n"
 	made := newWorkDir(t)
 	made.write("a.log", log)
 	made.expect(exitOK, "import a.log -o a.jsonl")
@@ -109,15 +110,15 @@ func TestNoCommandChangesAnotherFile(t *testing.T) {
 		ownsResults   bool   // of any command
 		isLong        bool
 	}{
-		{command: tinyRun + "--output f", name: "f", status: exitFail, reads: "--profile f", input: profile},
+		{command: tinyRun + "--output f", name: "f", status: exitFail, reads: "--profile ./f", input: profile},
 		{command: tinyRun + "--resume f", name: "f", status: exitUsage},
-		{command: tinyRun + "--trace f", name: "f", status: exitFail, reads: "--profile f", input: profile},
+		{command: tinyRun + "--trace f", name: "f", status: exitFail, reads: "--profile ./f", input: profile},
 		{command: tinyRun + "--resume f --trace f", name: "f", status: exitFail},
 		{command: tinyRun + "-J f.json", name: "f.json", isLong: true},
 		{command: "pairs --local 2x1 --output f", name: "f", status: exitFail, reads: "--leaves f", input: made.read(cableMap)},
-		{command: "link --local 2x1 --output f", name: "f", status: exitFail},
+		{command: "link --output f", name: "f", status: exitFail},
 		{command: "import a.log -o f", name: "f", status: exitFail, reads: "f", input: log},
-		{command: "plan --profile hgx-h100-ndr --nodes 2 --output f", name: "f", status: exitFail, reads: "--profile f", input: profile},
+		{command: "plan --profile hgx-h100-ndr --nodes 2 --output f", name: "f", status: exitFail, reads: "--profile ./f", input: profile},
 		{command: "map --from fabric.txt --output f", name: "f", status: exitFail, reads: "--from f", input: fabricText(3)},
 		{command: "map --from fabric.txt", name: cableMap + ".old", status: exitFail, reads: "--from cables.csv.old", input: fabricText(4)},
 		{command: "man --output d", name: "d/busbw.1", status: exitFail},
@@ -220,7 +221,14 @@ func TestImportIsWholeOrAbsent(t *testing.T) {
 func TestResumeOfAFinishedSweepChangesNoFile(t *testing.T) {
 	d := newWorkDir(t)
 	d.must(os.CopyFS(d.at("s"), os.DirFS("../../docs/examples/sweep")))
-	const resume, tuner = "sweep --resume s --local 1x2 ", "s/" + measure.TunerName
+	m, err := measure.ReadManifest(d.at("s"))
+	d.must(err)
+	delete(m.Flags, "join") // a test reaches no cluster
+	delete(m.Flags, "secret-file")
+	text, err := json.Marshal(m)
+	d.must(err)
+	d.write("s/"+measure.ManifestName, string(text))
+	const resume, tuner = "sweep --resume s ", "s/" + measure.TunerName
 	rules := d.read(tuner)
 	d.write(tuner, rules+"# edited\n")
 	d.write("s/"+measure.SweepPageName, "my page")
