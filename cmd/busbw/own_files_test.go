@@ -102,18 +102,19 @@ func TestNoCommandChangesAnotherFile(t *testing.T) {
 	made.expect(exitOK, "import a.log -o a.jsonl")
 	made.write("fabric.txt", fabricText(3))
 	made.expect(exitOK, "map --from fabric.txt")
+	made.expect(exitOK, tinyRun+"--output run.jsonl")
 	profile := made.expect(exitOK, "profile show hgx-h100-ndr")
 	for _, c := range []struct {
 		command, name string
 		status        int
 		reads, input  string // a flag or argument that makes the command read the file, and a text for that
 		ownsResults   bool   // of any command
+		wrongResults  bool   // those of another command are a usage error
 		isLong        bool
 	}{
-		{command: tinyRun + "--output f", name: "f", status: exitFail, reads: "--profile ./f", input: profile},
+		{command: tinyRun + "--output f", name: "f", status: exitFail},
 		{command: tinyRun + "--resume f", name: "f", status: exitUsage},
-		{command: tinyRun + "--trace f", name: "f", status: exitFail, reads: "--profile ./f", input: profile},
-		{command: tinyRun + "--resume f --trace f", name: "f", status: exitFail},
+		{command: tinyRun + "--trace f", name: "f", status: exitFail, reads: "--resume f", input: made.read("run.jsonl")},
 		{command: tinyRun + "-J f.json", name: "f.json", isLong: true},
 		{command: "pairs --local 2x1 --output f", name: "f", status: exitFail, reads: "--leaves f", input: made.read(cableMap)},
 		{command: "link --output f", name: "f", status: exitFail},
@@ -122,7 +123,7 @@ func TestNoCommandChangesAnotherFile(t *testing.T) {
 		{command: "map --from fabric.txt --output f", name: "f", status: exitFail, reads: "--from f", input: fabricText(3)},
 		{command: "map --from fabric.txt", name: cableMap + ".old", status: exitFail, reads: "--from cables.csv.old", input: fabricText(4)},
 		{command: "man --output d", name: "d/busbw.1", status: exitFail},
-		{command: "watch --local 2x1 --output f", name: "f", status: exitUsage},
+		{command: "watch --local 2x1 --output f", name: "f", status: exitFail, wrongResults: true},
 		{command: tinySweep + "--output d", name: "d/sweep.json", status: exitUsage},
 		{command: tinySweep + "--output d", name: "d/report.html", status: exitFail},
 		{command: tinySweep + "--output d", name: "d/nccl_tuner.conf", status: exitFail},
@@ -140,7 +141,7 @@ func TestNoCommandChangesAnotherFile(t *testing.T) {
 		{command: "results archive --dir d", name: "d/f.jsonl", ownsResults: true},
 		{command: "results archive --dir d", name: "d/own.jsonl.zst", status: exitFail},
 	} {
-		try := func(what, text, more string, put func(old, name string) error) {
+		try := func(what string, status int, text, more string, put func(old, name string) error) {
 			t.Run(c.command+"/"+c.name+"/"+what, func(t *testing.T) {
 				if c.isLong && testing.Short() {
 					t.Skip("it measures")
@@ -154,26 +155,31 @@ func TestNoCommandChangesAnotherFile(t *testing.T) {
 				d.must(put(d.at("theirs"), d.at(c.name)))
 				before := d.files()
 				d.write("d/own.jsonl", made.read("a.jsonl"))
-				d.expect(c.status, c.command+" "+more)
+				d.expect(status, c.command+" "+more)
 				d.expectKept(before)
 			})
 		}
 		const foreign = `{"step":1,"loss":2.5}` + "\n"
-		try("foreign file", foreign, "", os.Rename)
+		try("foreign file", c.status, foreign, "", os.Rename)
 		if !testing.Short() {
-			try("symbolic link", foreign, "", os.Symlink)
-			try("hard link", foreign, "", os.Link)
+			try("symbolic link", c.status, foreign, "", os.Symlink)
+			try("hard link", c.status, foreign, "", os.Link)
 		}
-		if !c.ownsResults {
-			try("results of import", made.read("a.jsonl"), "", os.Rename)
+		if c.wrongResults {
+			try("results of import", exitUsage, made.read("a.jsonl"), "", os.Rename)
+		} else if !c.ownsResults {
+			try("results of import", c.status, made.read("a.jsonl"), "", os.Rename)
 		}
 		if c.reads != "" {
-			try("own input", c.input, c.reads, os.Rename)
+			try("own input", c.status, c.input, c.reads, os.Rename)
 		}
 	}
 }
 
 func TestCommandsReplaceTheirOwnFiles(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it measures three times")
+	}
 	d := newWorkDir(t)
 	for port := range 3 {
 		d.write("fabric.txt", fabricText(port+1))

@@ -25,8 +25,6 @@ func openHistory(name string) (*resultFile, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		w, err = store.Create(name)
-	case errors.Is(err, fs.ErrExist):
-		err = UsageError{fmt.Errorf("%w: choose another --output", err)}
 	case errors.Is(err, store.ErrLocked):
 		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --output", name, store.ErrLocked)
 	}

@@ -142,8 +142,8 @@ func reopen(name string, inspect func(io.Reader) error) (*Writer, error) {
 	w := &Writer{name: name, file: old}
 	content := func() io.Reader { return io.NewSectionReader(old, 0, math.MaxInt64) }
 	err = inspect(content())
-	if err == nil {
-		err = atomicfile.Check(name, resultsKind())
+	if refused := atomicfile.Check(name, resultsKind()); err == nil && refused != nil {
+		err = fmt.Errorf("%w; choose another name", refused)
 	}
 	if err == nil {
 		err = w.replace(func(e *lineEncoder) error { return e.copyLines(content(), name) })
