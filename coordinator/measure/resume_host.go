@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"busbw/coordinator/bench"
-	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -16,8 +15,7 @@ import (
 // stored name, so that reports show one run.
 type hostChange struct {
 	from, to  string
-	ranks     int              // of the stored results; 0 without any
-	inventory record.Inventory // likewise
+	inventory record.Inventory // of the stored results
 }
 
 // noteHostChange has the launches verify and record that they continue the stored results on another host, if they do.
@@ -26,12 +24,9 @@ func (l *launcher) noteHostChange(stored []record.Result) {
 		return
 	}
 	l.hostChange = &hostChange{from: l.members[0].Host, to: l.NewHostName, inventory: record.NodeInventories{}.Inventory(stored)}
-	if results := record.WithoutIncidents(stored); len(results) > 0 {
-		l.hostChange.ranks = results[0].TotalRanks()
-	}
 }
 
-// admit returns ErrCannotResume unless an opened launch has the stored ranks and models. The launch then stores a note.
+// admit returns ErrCannotResume unless an opened launch has the stored models. The launch then stores a note.
 func (c *hostChange) admit(b *bench.Bench) error {
 	if c == nil {
 		return nil
@@ -40,9 +35,6 @@ func (c *hostChange) admit(b *bench.Bench) error {
 	refuse := func(what, had, has string) error {
 		return UsageError{fmt.Errorf("%w on %s: the %s is %s, but was %s on %s; resume on such a node, or start again without --resume",
 			ErrCannotResume, to, what, has, had, from)}
-	}
-	if ranks := launch.Ranks(b.Nodes); c.ranks > 0 && ranks != c.ranks {
-		return refuse("number of ranks", fmt.Sprint(c.ranks), fmt.Sprint(ranks))
 	}
 	for _, item := range []string{record.ItemGPU, record.ItemNIC} {
 		if had, has := modelsIn(c.inventory, item), modelsIn(b.Inventory(), item); had != "" && had != has {

@@ -47,6 +47,9 @@ func TestResumeOnAnotherHost(t *testing.T) {
 			begun, _ := Sweep(interruptAt(t, first, launch.KindCase, 5), setupOn(first, t.Output()), o)
 			o.Manifest, o.Resume = begun.Manifest, true
 			got, err := Sweep(t.Context(), second, o)
+			if got == nil { // it could not start
+				return nil, err
+			}
 			for _, f := range got.files {
 				all = append(all, f.results...)
 			}

@@ -196,8 +196,9 @@ func (s *sweep) planLaunches() error {
 		if !slices.Equal(hosts, s.Manifest.Hosts) {
 			return fmt.Errorf("cannot resume %s: it was measured on %v, and this cluster is %v", s.Dir, s.Manifest.Hosts, hosts)
 		}
-		if have := launch.Ranks(base.nodes); len(base.stored) > 0 && base.stored[0].TotalRanks() != have {
-			return fmt.Errorf("cannot resume %s: it was measured on %d ranks, and this cluster has %d", s.Dir, base.stored[0].TotalRanks(), have)
+		stored, have := record.WithoutIncidents(base.stored), launch.Ranks(base.nodes)
+		if len(stored) > 0 && stored[0].TotalRanks() != have {
+			return fmt.Errorf("cannot resume %s: it was measured on %d ranks, and this cluster has %d", s.Dir, stored[0].TotalRanks(), have)
 		}
 		return nil
 	}
