@@ -13,6 +13,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/render"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -42,8 +43,8 @@ compared.
 Two directories of busbw accept get a summary instead: what differs, the rows of
 their screens side by side, and the nodes whose status changed.
 
-Exit status: 0 success; 1 error, or under --fail-if a size with too few launches,
-or a loss that noise keeps from being significant; 2 usage error; 3 wrong or
+Exit status: 0 success; 1 error, or --fail-if cannot tell (too few launches, a noisy
+loss, other timing, or missing tests, sizes or ranks); 2 usage error; 3 wrong or
 impossible data, or under --fail-if a regression or a crash.`,
 		Example: `  busbw compare before.jsonl.zst after.jsonl.zst
   busbw compare acceptance/before acceptance/after
@@ -64,7 +65,7 @@ impossible data, or under --fail-if a regression or a crash.`,
 	}
 	fl := cmd.Flags()
 	fl.SortFlags = false
-	fl.StringVar(&f.baseline, "baseline", "", "directory of earlier results to use as the baseline")
+	fl.StringVar(&f.baseline, "baseline", "", "directory of earlier results to use as the baseline; --fail-if also tests against its first launches")
 	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference, in percent")
 	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has lost its result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
@@ -86,11 +87,12 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	var from []string // the argument of each side
 	warnings := &dedupWriter{errs, map[string]bool{}}
 	if f.baseline != "" {
-		s, problems, err := inputs.ReadBaseline(f.baseline, args)
+		s, history, problems, err := inputs.ReadBaseline(f.baseline, args)
 		warn(warnings, problems)
 		if err != nil {
 			return err
 		}
+		o.History = history
 		sides, from = append(sides, s), append(from, f.baseline)
 	}
 	for _, a := range args {
@@ -155,6 +157,10 @@ func withPage(formats []string) []string { return append(formats, fmtutil.HTMLFo
 func gateError(errs io.Writer, gate *compare.Gate) error {
 	for _, r := range gate.Regressions {
 		fmt.Fprintln(errs, "busbw: regression:", r)
+	}
+	if len(gate.FasterFiles) > 0 {
+		files := textfmt.Printable(strings.Join(sliceutil.Map(gate.FasterFiles, textfmt.ShellQuote), " "))
+		fmt.Fprintln(errs, "busbw: to accept the new level, move these files out of their directory:", files)
 	}
 	switch {
 	case gate.Conclusion.Failed():

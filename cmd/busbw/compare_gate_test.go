@@ -1,12 +1,19 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
 )
@@ -141,20 +148,20 @@ func TestGateOnLogs(t *testing.T) {
 			both(second(same), in(1, crashes)), exitFound, ""},
 		{"the baseline crashes far less often", in(1, crashes), in(7, crashes), exitFound, "12 cases with too few launches"},
 		{"seven launches are cut", same, in(7, stop), exitFail, "12 cases with too few launches to test new"},
-		{"a smaller -e", same, smaller, exitOK, "10 cases that new did not run"},
-		{"a smaller -e, without summaries", same, both(smaller, noSummary), exitOK, "10 cases that new did not run"},
-		{"a larger -f, and one cut", same, both(func(_ int, n *ncclTest) { n.factor = 16 }, in(1, stop)), exitOK, "10 cases that new did not"},
+		{"a smaller -e", same, smaller, exitFail, "10 cases that new did not run"},
+		{"a smaller -e, without summaries", same, both(smaller, noSummary), exitFail, "10 cases that new did not run"},
+		{"a larger -f, and one cut", same, both(func(_ int, n *ncclTest) { n.factor = 16 }, in(1, stop)), exitFail, "10 cases that new did not"},
 		{"a larger -e", smaller, same, exitOK, "10 cases that old did not run"},
 		{"the baseline is cut", stop, same, exitFail, "12 cases that old lost"},
 		{"both are cut", stop, stop, exitFound, "all_reduce above 256 KiB, which new planned"},
 		{"both have too little memory", reduced, reduced, exitOK, "all_reduce above 1 MiB, which new planned"},
-		{"another operation", second(same), same, exitOK, "22 cases that new did not run: broadcast"},
+		{"another operation", second(same), same, exitFail, "22 cases that new did not run: broadcast"},
 		{"which hangs", second(same), second(hang), exitFound, "22 cases that new lost: broadcast"},
 		{"which hangs, and is new", same, second(hang), exitFound, "broadcast, which new planned"},
 		{"which never begins", second(same), then(timeLimit), exitFound, "22 cases that new lost: broadcast"},
 		{"the same link", via("NET/IB/0/GDRDMA"), via("NET/IB/1/GDRDMA"), exitOK, ""},
-		{"a lesser link", via("NET/IB/0/GDRDMA"), via("NET/Socket/0"), exitOK, "new ran over TCP, and old over RDMA"},
-		{"no GPUDirect", via("NET/IB/0/GDRDMA"), via("NET/IB/0"), exitOK, "new ran staged through host memory"},
+		{"a lesser link", via("NET/IB/0/GDRDMA"), via("NET/Socket/0"), exitFail, "new ran over TCP, and old over RDMA"},
+		{"no GPUDirect", via("NET/IB/0/GDRDMA"), via("NET/IB/0"), exitFail, "new ran staged through host memory"},
 	}) {
 		random := rand.New(rand.NewPCG(1, 2))
 		for file, change := range map[string]edit{"old": c.old, "new": c.new} {
@@ -205,7 +212,7 @@ func TestGateOnResultsFiles(t *testing.T) {
 	old := write("old", 16, same)
 	expectGate(t, "whole", exitOK, "", old, write("whole", 16, same))
 	expectGate(t, "cut after eight launches", exitOK, "", old, write("late", 20, same))
-	expectGate(t, "other sizes", exitOK, "1 case that other did not run", old, write("other", 16, smaller))
+	expectGate(t, "other sizes", exitFail, "1 case that other did not run", old, write("other", 16, smaller))
 	expectGate(t, "missing results", exitFound, "1 case that short lost", old, write("short", 24, smaller))
 	expectGate(t, "a variant with nothing in common", exitFail, "2 cases that reduce did not run", old, "whole.jsonl",
 		write("reduce", 16, func(r *record.Result) { r.Op = "reduce" }))
@@ -229,9 +236,9 @@ func TestGateOnResultsFiles(t *testing.T) {
 			r.Link = record.LinkTCP
 		}
 	})
-	expectGate(t, "one launch over TCP", exitOK, "tcp ran over TCP or over RDMA, and old over RDMA", old, tcp)
+	expectGate(t, "one launch over TCP", exitFail, "tcp ran over TCP or over RDMA, and old over RDMA", old, tcp)
 	host := write("host", 16, func(r *record.Result) { r.Memory = record.MemoryHost })
-	expectGate(t, "host memory", exitOK, "host ran in host memory, and old in GPU memory", old, host)
+	expectGate(t, "host memory", exitFail, "host ran in host memory, and old in GPU memory", old, host)
 	var out, errs strings.Builder
 	err := (&compareFlags{margin: "2%", format: "csv"}).run(&out, &errs, []string{old, host})
 	if err != nil || !strings.Contains(errs.String(), "not judged: the speed in GPU memory") {
@@ -239,5 +246,44 @@ func TestGateOnResultsFiles(t *testing.T) {
 	}
 	if _, conclusion := gateOf(t, "", host, old); !strings.Contains(conclusion, "note old ran in GPU memory, and host in host memory") {
 		t.Errorf("a better memory: %s", conclusion)
+	}
+}
+
+// Each night imports a log of the same name. The names of the files are not in the order of their age.
+func TestNightlyGateOnImportedLogs(t *testing.T) {
+	t.Chdir(t.TempDir())
+	random, begin := rand.New(rand.NewPCG(5, 6)), time.Now().Add(-time.Hour)
+	var last string
+	for night, slowdown := range []float64{1, 1, 1.25, 1.25, 1.25, 1.25, 1.25, 1.25} {
+		n, text := wholeTest(), ""
+		n.max, n.slowdown = 4096, slowdown
+		for range 8 {
+			text += n.log(random)
+		}
+		clitest.WriteFile(t, "nccl.log", text)
+		loaded, err := imports.Load("nccl.log")
+		var lines bytes.Buffer
+		for _, r := range loaded.Results {
+			err = errors.Join(err, json.NewEncoder(&lines).Encode(r))
+		}
+		last = fmt.Sprintf("%d.jsonl", 9-night)
+		clitest.WriteFile(t, last, lines.String())
+		if err := errors.Join(err, os.Chtimes(last, begin, begin.Add(time.Duration(night)*time.Minute))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	gate := func() (int, string) {
+		var errs strings.Builder
+		f := compareFlags{margin: "2%", format: "table", failIf: "slower=5%", baseline: "."}
+		return statusOf(f.run(io.Discard, &errs, []string{last})), errs.String()
+	}
+	if status, errs := gate(); status != exitFound || !strings.HasSuffix(errs, ": 8.jsonl 9.jsonl\n") {
+		t.Errorf("after six slow nights: exit status %d: %s", status, errs)
+	}
+	if err := errors.Join(os.Remove("8.jsonl"), os.Remove("9.jsonl")); err != nil {
+		t.Fatal(err)
+	}
+	if status, errs := gate(); status != exitOK {
+		t.Errorf("without the named files: exit status %d: %s", status, errs)
 	}
 }

@@ -63,6 +63,7 @@ func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 	}
 	for _, rs := range of {
 		cell := newCell(rs, row.byBusbw, o)
+		cell.hasFewerRanks = hasFewerRanks(rs, of[0])
 		if hasMedians { // or the means would only repeat the tests
 			cell.means = newMeansCell(rs, row.byBusbw)
 		}

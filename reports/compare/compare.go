@@ -16,9 +16,10 @@ import (
 
 // CompareOptions are the options of Compare.
 type CompareOptions struct {
-	Margin float64 // smallest change of speed that counts as a difference; 0.02 is 2 %
-	Wire   float64 // line rate per rank in GB/s, for records without a rated limit; 0 if unknown
-	Gated  bool    // a gate needs a verdict, so hosts are pooled even if each input has one launch on each of the same hosts
+	Margin  float64 // smallest change of speed that counts as a difference; 0.02 is 2 %
+	Wire    float64 // line rate per rank in GB/s, for records without a rated limit; 0 if unknown
+	Gated   bool    // a gate needs a verdict, so hosts are pooled even if each input has one launch on each of the same hosts
+	History History // nil unless the baseline is a directory of earlier results
 }
 
 // Comparison is the result of Compare. The first side is the baseline, and the others are variants.
@@ -38,6 +39,8 @@ type Comparison struct {
 	methods       [][]methodChange // by variant
 	clues         []clues          // likewise
 	pooling       string           // says that hosts were pooled
+	byHost        *Comparison      // for a gate: the pooled hosts that the baseline has too, each on its own
+	past          *past            // for a gate against a History
 }
 
 // Row is one case: an operation at one size in one scope.
@@ -51,6 +54,7 @@ type Row struct {
 	Bytes   int64             `json:"bytes"` // requested size; 0 if no side knows it
 	With    map[string]string `json:"with,omitempty"`
 	Cells   []Cell            `json:"cells"` // one per side
+	key     string            // of its case
 	unsized bool              // Bytes is unknown, because the test failed before its first row
 	byBusbw bool              // its speeds are bandwidths, not inverse times
 	split   string            // the rule that formed the groups of the first side, if any
@@ -70,13 +74,15 @@ type Cell struct {
 	Verdict  string      `json:"verdict,omitempty"`         // against the baseline: Faster, Slower, ...
 	Why      string      `json:"why,omitempty"`             // the reason for the verdict, if it needs one
 	// Inconclusive qualifies the verdict Same: noise hides differences of more than 20 %.
-	Inconclusive bool       `json:"inconclusive,omitempty"`
-	MeanLoss     *MeanLoss  `json:"mean_loss,omitempty"`
-	means        *Cell      // the same by the launches' means
-	underpowered bool       // the verdict is Same, and with so few launches for so many rows it could be no other
-	speeds       []float64  // one per launch
-	launches     []launchID // parallel to speeds
-	runMedians   []float64  // median speed of each run
+	Inconclusive   bool       `json:"inconclusive,omitempty"`
+	MeanLoss       *MeanLoss  `json:"mean_loss,omitempty"`
+	means          *Cell      // the same by the launches' means
+	underpowered   bool       // the verdict is Same, and with so few launches for so many rows it could be no other
+	hasOtherMethod bool       // its timing or layout is not the baseline's
+	hasFewerRanks  bool       // than the baseline
+	speeds         []float64  // one per launch
+	launches       []launchID // parallel to speeds
+	runMedians     []float64  // median speed of each run
 }
 
 // invalid reports whether the cell has no measurement to compare.
@@ -119,7 +125,14 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	varying := varyingWithinSide(sides)
 	apart := sliceutil.Filter(varying, func(d string) bool { return d != hostsDimension })
 	cases, order := groupByCase(sides, apart)
-	hosts := matchHosts(cases, order, slices.Contains(varying, hostsDimension), o.Gated)
+	hostsVary := slices.Contains(varying, hostsDimension)
+	hosts := matchHosts(cases, order, hostsVary, o.Gated)
+	if o.Gated {
+		c.byHost = hosts.comparePooled(sides, apart, o)
+	}
+	if o.Gated && o.History != nil {
+		c.past = newPast(sides, apart, hostsVary, o)
+	}
 	cases, order, sides = hosts.cases, hosts.order, hosts.withoutUnusedRuns(sides)
 	c.pooling = hosts.poolingNote()
 	measured := sliceutil.Map(sides, func(s Side) map[string]bool { return measuredOps(s.Results) })
@@ -136,22 +149,12 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 		if parts := splitBySetting(sides, apart); parts != nil {
 			return compareParts(parts, c.Nodes, o)
 		}
-		for side := 1; side < len(sides); side++ {
-			if g := c.gap(side); g.lost != nil && g.end != "" {
-				return nil, fmt.Errorf("%w: %s %w; it %s", ErrNothingInCommon, sides[side].Label, ErrLost, g.end)
-			}
-		}
-		if end := c.gap(0).end; end != "" && len(measured[0]) == 0 {
-			return nil, fmt.Errorf("%w: %s %s", ErrNothingInCommon, sides[0].Label, end)
-		}
-		return nil, fmt.Errorf("%w: %s", ErrNothingInCommon, explainNoOverlap(sides, apart))
+		return nil, c.noOverlapError(sides, apart)
 	}
-	slices.SortStableFunc(c.Rows, compareRows)
+	c.judgeRows(sides, cases)
 	for i := range sides {
-		c.Sides = append(c.Sides, sideInfo(sides[i], i, cases))
+		c.Sides[i] = sideInfo(sides[i], i, cases)
 		if i > 0 {
-			c.judge(i)
-			c.judgeMeans(i)
 			carriers := carrierChanges(sides, i, cases, order)
 			c.carriers, c.clues = append(c.carriers, carriers...), append(c.clues, findClues(sides, i, carriers))
 			c.methods = append(c.methods, methodChanges(sides, i, cases, order))
@@ -159,6 +162,17 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	}
 	c.findDifferences(sides, cases, order, apart)
 	return c, nil
+}
+
+// judgeRows sorts the rows, names the sides, and sets the verdicts of the variants.
+func (c *Comparison) judgeRows(sides []Side, cases map[string][][]record.Result) {
+	slices.SortStableFunc(c.Rows, compareRows)
+	c.Sides = sliceutil.Map(sides, func(s Side) SideInfo { return SideInfo{Label: s.Label} })
+	for side := 1; side < len(sides) && len(c.Rows) > 0; side++ {
+		c.judge(side)
+		c.judgeMeans(side)
+		c.markOtherMethods(sides, side, cases)
+	}
 }
 
 // showsTest is false for the record of a log that failed before it showed a test. That record names no tool.
@@ -178,6 +192,13 @@ func compareRows(a, b Row) int {
 // title returns the title of the row's table, which covers all sizes.
 func (r *Row) title() string {
 	return r.titleWith(", " + r.placement())
+}
+
+// caseName identifies the row's case, whatever its hosts and settings.
+func (r *Row) caseName() string {
+	bare := *r
+	bare.With = nil
+	return fmt.Sprint(bare.title(), " ", r.Bytes)
 }
 
 func (r *Row) placement() string {
@@ -212,15 +233,21 @@ func caseKey(r *record.Result) string {
 		strconv.FormatInt(record.UnroundedBytes(r), 10)})
 }
 
+// rowKey is caseKey with further dimensions that separate cases.
+func rowKey(r *record.Result, apart []string) string {
+	key := caseKey(r)
+	for _, d := range apart {
+		key += "\x00" + dimension(r, d)
+	}
+	return key
+}
+
 // groupByCase groups all records by case, then by side. apart lists further dimensions that separate cases.
 func groupByCase(sides []Side, apart []string) (cases map[string][][]record.Result, order []string) {
 	cases = map[string][][]record.Result{}
 	for i, s := range sides {
 		for _, r := range s.Results {
-			k := caseKey(&r)
-			for _, d := range apart {
-				k += "\x00" + dimension(&r, d)
-			}
+			k := rowKey(&r, apart)
 			if cases[k] == nil {
 				cases[k] = make([][]record.Result, len(sides))
 				order = append(order, k)
@@ -288,6 +315,7 @@ func splitBySetting(sides []Side, apart []string) (parts []Side) {
 
 // compareParts compares the sides from splitBySetting, and adds a warning that explains them.
 func compareParts(parts []Side, nodes []NodeRow, o CompareOptions) (*Comparison, error) {
+	o.History = nil // the first part is only one of its settings
 	c, err := Compare(parts, o)
 	if err == nil {
 		c.Nodes = nodes

@@ -7,8 +7,8 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -20,6 +20,7 @@ type Gate struct {
 	Regressions []string
 	Undecided   string                // why the lack of regressions is no pass, and what to do
 	Hidden      string                // of a pass: the losses beyond the threshold that noise could hide
+	FasterFiles []string              // of a History: those to move out of its directory to accept the loss
 	Conclusion  conclusion.Conclusion // that of the comparison, with what follows from the threshold
 }
 
@@ -27,24 +28,40 @@ type Gate struct {
 func ApplyGate(c *Comparison, by float64) Gate {
 	g := Gate{Regressions: c.Regressions(by), Conclusion: c.Conclude()}
 	end := &g.Conclusion
+	slow := c.significantLosses(by)
+	if c.past != nil {
+		lasting := c.past.first.significantLosses(by)
+		if slow == nil && lasting != nil {
+			since := fmt.Sprintf("against the first %d launches: ", firstLaunches)
+			g.Regressions = append(g.Regressions, sliceutil.Map(lasting.texts(), func(text string) string { return since + text })...)
+			end.Nodes = "FAIL: slower than the baseline's first launches in " + textfmt.Count(len(lasting), "case")
+		}
+		g.nameFasterFiles(c, slices.Concat(slow, lasting).rows(), by)
+	}
 	if g.Regressions != nil || end.Failed() {
 		end.Verdict = record.Fail
 		return g
 	}
 	threshold := max(by, c.Margin) // no number of launches makes a loss within the margin significant
-	switch stops, untested, losses := c.stopsText(), c.Untested(), c.noisyLosses(threshold); {
+	switch stops, untested, d := c.stopsText(), c.Untested(), c.firstDoubt(threshold); {
 	case stops != "":
 		g.leaveUndecided(stops, "find out whether those launches hang; if they only ran out of time, remove their logs")
 	case untested != "":
 		g.Undecided, end.Verdict = untested, record.Unknown
-	case losses != nil:
-		why := fmt.Sprintf("noise keeps a median loss above %s from being significant: %s", textfmt.Percent(threshold), textfmt.Some(losses))
-		g.leaveUndecided(why, "add launches: "+c.noiseAdvice())
+	case d != nil:
+		g.leaveUndecided(d.why, d.next)
+		g.nameFasterFiles(c, d.slow, threshold)
 	default:
 		g.Hidden = c.hiddenLossText(threshold)
 		end.Note = joinClauses(g.Hidden, end.Note)
 	}
 	return g
+}
+
+func (g *Gate) nameFasterFiles(c *Comparison, slow []Row, by float64) {
+	if c.past != nil && slow != nil {
+		g.FasterFiles = c.past.fasterFiles(slow, by)
+	}
 }
 
 func (g *Gate) leaveUndecided(why, next string) {
@@ -66,21 +83,30 @@ func (c *Comparison) stopsText() string {
 // extraTime converts a change of speed to one of time: 20 % slower takes 25 % longer.
 func extraTime(change float64) float64 { return 1/(1+change) - 1 }
 
-// noisyLosses describes the ranges of sizes whose median takes longer by more than the fraction by, in a comparison
-// without regressions.
-func (c *Comparison) noisyLosses(by float64) (found []string) {
-	for side := 1; side < len(c.Sides); side++ {
-		for _, v := range c.curves(side) {
-			for _, r := range v.ranges {
-				isCostOfMoreRanks := v.rows[0].byBusbw && r.Class == sizerange.Small && r.Direction == sizerange.Slower
-				if extra := extraTime(r.Change); extra > by && !isCostOfMoreRanks {
-					found = append(found, fmt.Sprintf("%s takes %s longer for %s messages (%s)",
-						c.label(side), textfmt.Percent(extra), r.Class, v.rows[0].curveTitle()))
-				}
+// takesLongerThan reports whether the median of a cell takes longer than that of another by the fraction by.
+func (c *Cell) takesLongerThan(other *Cell, by float64) bool {
+	return !c.invalid() && !other.invalid() && extraTime(stats.Median(c.speeds)/stats.Median(other.speeds)-1) >= by
+}
+
+// significantLosses returns the cells that take significantly longer than the baseline, by at least the fraction by in their
+// medians or means. Another timing or layout can feign such a loss.
+func (c *Comparison) significantLosses(by float64) (found losses) {
+	for _, r := range sliceutil.Pointers(c.Rows) {
+		for side := 1; side < len(r.Cells); side++ {
+			switch x := &r.Cells[side]; {
+			case x.hasOtherMethod:
+			case x.Verdict == Slower && extraTime(*x.Change) >= by:
+				found = append(found, loss{c.cellName(r, side) + ": takes " + textfmt.Percent(extraTime(*x.Change)) + " longer", []*Row{r}})
+			case x.MeanLoss != nil && extraTime(x.MeanLoss.Change) >= by:
+				found = append(found, loss{c.cellName(r, side) + ": " + x.MeanLoss.text(), []*Row{r}})
 			}
 		}
 	}
 	return found
+}
+
+func (c *Comparison) cellName(r *Row, side int) string {
+	return fmt.Sprintf("%s, %s, %s", c.Sides[side].Label, r.title(), r.size())
 }
 
 // hiddenLossText says where the confidence intervals allow a time that is longer by more than the fraction by, or returns "".
@@ -112,23 +138,15 @@ func (c *Comparison) Judged() (n int) {
 	return n
 }
 
-// Regressions describes the cells that take significantly longer than the baseline, by at least the fraction by in
-// their medians or means, or that lack a valid measurement where the baseline has one. It also describes what a variant
-// planned, or lost to a crash or a cut, and crashes that the baseline does not share.
-// A case that a variant never asked for is no regression.
+// Regressions describes the significant losses of at least the fraction by, and the cells that lack a valid measurement where
+// the baseline has one. It also describes what a variant planned, or lost to a crash or a cut, and crashes that the baseline
+// does not share. A case that a variant never asked for is no regression.
 func (c *Comparison) Regressions(by float64) (found []string) {
-	for i := range c.Rows {
-		r := &c.Rows[i]
-		for j := range r.Cells[1:] {
-			b := &r.Cells[j+1]
-			where := fmt.Sprintf("%s, %s, %s", c.Sides[j+1].Label, r.title(), r.size())
-			switch {
-			case b.Verdict == Slower && extraTime(*b.Change) >= by:
-				found = append(found, fmt.Sprintf("%s: takes %s longer", where, textfmt.Percent(extraTime(*b.Change))))
-			case b.MeanLoss != nil && extraTime(b.MeanLoss.Change) >= by:
-				found = append(found, where+": "+b.MeanLoss.text())
-			case !r.Cells[0].invalid() && (b.Verdict == Wrong || b.Verdict == Beyond || b.Verdict == Failed):
-				found = append(found, fmt.Sprintf("%s: %s, %s", where, b.Verdict, b.Why))
+	found = append(found, c.significantLosses(by).texts()...)
+	for _, r := range sliceutil.Pointers(c.Rows) {
+		for side := 1; side < len(r.Cells); side++ {
+			if x := &r.Cells[side]; !r.Cells[0].invalid() && (x.Verdict == Wrong || x.Verdict == Beyond || x.Verdict == Failed) {
+				found = append(found, fmt.Sprintf("%s: %s, %s", c.cellName(r, side), x.Verdict, x.Why))
 			}
 		}
 	}

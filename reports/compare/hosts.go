@@ -25,6 +25,8 @@ type byHosts struct {
 	tests  int  // the most rows that the cases can give, which decides how many launches are enough
 	gated  bool // see CompareOptions.Gated
 	pooled bool // some case has a side with several sets of hosts
+
+	inPools [][][]record.Result // by side: one case on hosts that the baseline has too, but with too few launches
 }
 
 // matchHosts divides the cases in which a side has several sets of hosts. The cases must be separated by everything else that
@@ -70,6 +72,9 @@ func (m *byHosts) divide(key string, bySide [][]record.Result) {
 			on[0] = base
 			m.add(key, on, hostsOf(mine))
 		default:
+			if ownLaunches > 0 {
+				m.inPools = append(m.inPools, on)
+			}
 			for side := 1; side < len(on); side++ {
 				rest[side] = append(rest[side], on[side]...)
 			}
@@ -102,6 +107,7 @@ func (m *byHosts) add(key string, bySide [][]record.Result, hosts string) {
 // newRow returns the row of a case, with its hosts in the title.
 func (m *byHosts) newRow(key string, apart []string, o CompareOptions) Row {
 	row := newRow(m.cases[key], apart, o)
+	row.key = key
 	if hosts := m.labels[key]; hosts != "" {
 		if row.With == nil {
 			row.With = map[string]string{}
@@ -109,6 +115,19 @@ func (m *byHosts) newRow(key string, apart []string, o CompareOptions) Row {
 		row.With[hostsDimension] = hosts
 	}
 	return row
+}
+
+// comparePooled compares each pooled set of hosts with its own launches in the baseline, because a pool hides one that is slow.
+func (m *byHosts) comparePooled(sides []Side, apart []string, o CompareOptions) *Comparison {
+	c, own := &Comparison{Margin: o.Margin}, &byHosts{cases: map[string][][]record.Result{}, labels: map[string]string{}}
+	for _, on := range m.inPools {
+		own.add("", on, hostsOf(on[0]))
+	}
+	for _, k := range own.order {
+		c.Rows = append(c.Rows, own.newRow(k, apart, o))
+	}
+	c.judgeRows(sides, own.cases)
+	return c
 }
 
 // withoutUnusedRuns returns the sides without the baseline's runs that no case has, because they were on other hosts.

@@ -76,7 +76,10 @@ type methodSample struct {
 }
 
 // A methodPair is one case of two sides: the one to measure again if their methods differ, and the one to follow.
-type methodPair struct{ again, like methodSample }
+type methodPair struct {
+	again, like methodSample
+	key         string // of the case
+}
 
 // methodPairs returns the cases that a variant shares with the baseline.
 func methodPairs(sides []Side, side int, cases map[string][][]record.Result, order []string) (pairs []methodPair) {
@@ -93,7 +96,7 @@ func methodPairs(sides []Side, side int, cases map[string][][]record.Result, ord
 		if again.IsImported() && !like.IsImported() { // busbw can follow a log
 			again, like = like, again
 		}
-		pairs = append(pairs, methodPair{again, like})
+		pairs = append(pairs, methodPair{again, like, k})
 	}
 	return pairs
 }
@@ -114,6 +117,17 @@ func methodChanges(sides []Side, side int, cases map[string][][]record.Result, o
 		}
 	}
 	return all
+}
+
+// markOtherMethods marks the cells of a variant that differ from the baseline's in timing or layout.
+func (c *Comparison) markOtherMethods(sides []Side, side int, cases map[string][][]record.Result) {
+	differs := map[string]bool{}
+	for _, p := range methodPairs(sides, side, cases, sliceutil.Map(c.Rows, func(r Row) string { return r.key })) {
+		differs[p.key] = timingStep(p.again, p.like) != "" || layoutStep(p.again, p.like) != ""
+	}
+	for i := range c.Rows {
+		c.Rows[i].Cells[side].hasOtherMethod = differs[c.Rows[i].key]
+	}
 }
 
 // timingStep says which flags give one side the timing of another, or returns "" if it has that.

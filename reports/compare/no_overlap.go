@@ -2,12 +2,26 @@ package compare
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
+
+// noOverlapError returns the error of a comparison without rows.
+func (c *Comparison) noOverlapError(sides []Side, apart []string) error {
+	for side := 1; side < len(sides); side++ {
+		if g := c.gap(side); g.lost != nil && g.end != "" {
+			return fmt.Errorf("%w: %s %w; it %s", ErrNothingInCommon, sides[side].Label, ErrLost, g.end)
+		}
+	}
+	if end := c.gap(0).end; end != "" && len(measuredOps(sides[0].Results)) == 0 {
+		return fmt.Errorf("%w: %s %s", ErrNothingInCommon, sides[0].Label, end)
+	}
+	return fmt.Errorf("%w: %s", ErrNothingInCommon, explainNoOverlap(sides, apart))
+}
 
 // explainNoOverlap returns why the sides have no case in common.
 func explainNoOverlap(sides []Side, apart []string) string {

@@ -40,11 +40,7 @@ func runsOf(results []record.Result, apart []string) (runs []run) {
 func tableKey(r *record.Result, apart []string) string {
 	unsized := *r
 	unsized.Bytes, unsized.Asked = 0, 0
-	key := caseKey(&unsized)
-	for _, d := range apart {
-		key += "\x00" + dimension(r, d)
-	}
-	return key
+	return rowKey(&unsized, apart)
 }
 
 // isMeasured reports whether r has a speed.

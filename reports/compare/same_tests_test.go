@@ -139,8 +139,8 @@ func TestTheConclusionNamesTheFlagsForEqualMethods(t *testing.T) {
 				t.Errorf("%s: the note %q lacks the step", name, end.Note)
 			}
 		}
-		if step != c.want || end.Verdict != record.Pass {
-			t.Errorf("%s: %q and %s, want %q and a pass", name, step, end.Verdict, c.want)
+		if step != c.want || end.Failed() || (end.Verdict == record.Pass) != (c.want == "") {
+			t.Errorf("%s: %q and %s, want %q, and a pass only without a step", name, step, end.Verdict, c.want)
 		}
 	}
 }

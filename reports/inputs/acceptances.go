@@ -82,7 +82,7 @@ func ReadAcceptance(dir string) (report conclusion.Acceptance, results []record.
 	if len(l.Attachments.Accepted) == 0 {
 		return report, nil, nil, fmt.Errorf("%s: %w", path, ErrNoAcceptance)
 	}
-	results, warnings, err = readResultsDir(dir, nil)
+	results, warnings, err = readResultsDir(dir)
 	if errors.Is(err, errNoResults) {
 		err = nil
 	}

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"busbw/reports/imports"
 	"busbw/reports/record"
@@ -70,23 +71,49 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// readResultsDir reads the results files of a directory in the order of their names, except those in skip.
-func readResultsDir(dir string, skip []fs.FileInfo) (all []record.Result, warnings []string, err error) {
+// readResultsDir reads the results files of a directory in the order of their names.
+func readResultsDir(dir string) (all []record.Result, warnings []string, err error) {
+	files, warnings, err := readResultsFiles(dir, nil)
+	for _, f := range files {
+		all = append(all, f.results...)
+	}
+	return all, warnings, err
+}
+
+// A resultsFile is a file that has results.
+type resultsFile struct {
+	path    string
+	time    time.Time // of its first record, or of the file if no record has a time, as for results prune
+	results []record.Result
+}
+
+// readResultsFiles reads the results files of a directory in the order of their names, except those in skip.
+func readResultsFiles(dir string, skip []fs.FileInfo) (all []resultsFile, warnings []string, err error) {
 	files, err := store.ReadDirectory(dir)
 	if err != nil {
 		return nil, nil, fmt.Errorf("directory of results: %w", err)
 	}
 	for _, path := range files.Results {
-		if info, err := os.Stat(path); err == nil && slices.ContainsFunc(skip, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
+		info, err := os.Stat(path)
+		if err != nil {
+			return nil, warnings, err
+		}
+		if slices.ContainsFunc(skip, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
 			continue
 		}
 		results, more, err := store.ReadFile(path)
 		if err != nil {
 			return nil, warnings, err
 		}
-		markCrash(results, storedFailure(results))
-		all = append(all, record.WithoutRetried(record.WithoutIncidents(results))...)
 		warnings = append(warnings, more...)
+		markCrash(results, storedFailure(results))
+		f := resultsFile{path: path, results: record.WithoutRetried(record.WithoutIncidents(results))}
+		if f.time, _ = record.Period(results); f.time.IsZero() {
+			f.time = info.ModTime()
+		}
+		if len(f.results) > 0 {
+			all = append(all, f)
+		}
 	}
 	if len(all) == 0 {
 		return nil, warnings, fmt.Errorf("%s: %w (expected .jsonl or .jsonl.zst files)", dir, errNoResults)
@@ -136,11 +163,5 @@ func readLogDir(dir string) (all []record.Result, warnings []string, err error) 
 		return nil, warnings, dumpsErr
 	}
 	ends.MarkFailed(all) // a log that failed may lack whole tests
-	if slices.ContainsFunc(all, func(r record.Result) bool { return !slices.Equal(r.Hosts, all[0].Hosts) }) {
-		warnings = append(warnings, dir+": its logs are of different nodes, which are assumed to be identical")
-		for i := range all {
-			all[i].Hosts = nil
-		}
-	}
 	return append(all, failed...), warnings, nil
 }

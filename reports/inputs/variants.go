@@ -1,17 +1,20 @@
 package inputs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"busbw/reports/compare"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // ErrRunNumber means that an argument has the form FILE#N, but N is not a positive integer.
@@ -49,7 +52,7 @@ func defaultLabel(path string) string {
 // readPath reads FILE, FILE#N, DIR or "-".
 func readPath(path string) (results []record.Result, warnings []string, err error) {
 	if path != "-" && isDir(path) {
-		results, warnings, err = readResultsDir(path, nil)
+		results, warnings, err = readResultsDir(path)
 		readsLogs := errors.Is(err, errNoResults)
 		if readsLogs {
 			results, warnings, err = readLogDir(path)
@@ -112,8 +115,8 @@ func nthRun(all []record.Result, n int) (results []record.Result) {
 	return results
 }
 
-// ReadBaseline reads all results files of a directory, except those that the arguments of the comparison name.
-func ReadBaseline(dir string, args []string) (s compare.Side, warnings []string, err error) {
+// ReadBaseline reads all results files of a directory, the oldest first, except those that the arguments of the comparison name.
+func ReadBaseline(dir string, args []string) (s compare.Side, history compare.History, warnings []string, err error) {
 	var skip []fs.FileInfo
 	var named []string
 	for _, arg := range args {
@@ -124,9 +127,20 @@ func ReadBaseline(dir string, args []string) (s compare.Side, warnings []string,
 			}
 		}
 	}
-	s.Label = "baseline"
-	s.Results, warnings, err = readResultsDir(dir, skip)
-	return s, append(leftOutOf(dir, false, named), warnings...), err
+	files, warnings, err := readResultsFiles(dir, skip)
+	slices.SortFunc(files, func(a, b resultsFile) int {
+		return cmp.Or(a.time.Compare(b.time), textfmt.CompareNatural(a.path, b.path))
+	})
+	s.Label, history = "baseline", compare.History{}
+	for _, f := range files {
+		for _, r := range f.results {
+			if other, taken := history[r.Run]; taken && other != f.path && r.IsImported() { // each night's log may have the same name
+				r.Run = f.path + ": " + r.Run
+			}
+			s.Results, history[r.Run] = append(s.Results, r), f.path
+		}
+	}
+	return s, history, append(leftOutOf(dir, false, named), warnings...), err
 }
 
 // MakeLabelsUnique prefixes equal labels with as many directories as distinguish them, and numbers those that are
