@@ -65,7 +65,7 @@ impossible data, or under --fail-if a regression or a crash.`,
 	}
 	fl := cmd.Flags()
 	fl.SortFlags = false
-	fl.StringVar(&f.baseline, "baseline", "", "directory of earlier results to use as the baseline; --fail-if also tests against its first launches")
+	fl.StringVar(&f.baseline, "baseline", "", "directory of earlier results; --fail-if also tests against its first launches")
 	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference, in percent")
 	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has lost its result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
