@@ -109,7 +109,7 @@ func TestCompareAfterAnUpgrade(t *testing.T) {
 	for _, want := range []string{
 		`\ndiffers: GPU driver: 570.86.15 → 570.86.15 on 2 nodes, 580.65.06 on gpu001\n\n`,
 		`\nall_reduce 8 GiB, 3 nodes +36\d\.\d GB/s +31\d\.\d GB/s +-15\.0 % +pass\n`,
-		`\n\nspeed +dec against nov: largest loss: 15\.0 % slower in all_reduce . GiB, 3 nodes`,
+		`\n\nspeed +dec against nov: largest loss: -15\.0 % in all_reduce . GiB, 3 nodes`,
 	} {
 		if !regexp.MustCompile(want).MatchString(screen) || status != exitOK || strings.Count(screen, "\n") > 50 {
 			t.Errorf("exit %d, want %s in 50 lines:\n%s", status, want, screen)

@@ -46,7 +46,7 @@ func TestOneComparisonIsFiveLines(t *testing.T) {
 	side := func(seconds float64) []record.Result {
 		return []record.Result{recordtest.Sample("global", "ring", 2, 8, seconds), recordtest.Sample("global", "ring", 2, 64, seconds)}
 	}
-	c := mustCompare(t, []Side{{"a", side(1e-5)}, {"b", side(2e-5)}}, CompareOptions{Margin: 0.02})
+	c := mustCompare(t, []Side{repeated(Side{"a", side(1e-5)}), repeated(Side{"b", side(2e-5)})}, CompareOptions{Margin: 0.02})
 	if lines := conclusion.SpeedLines(c.Conclude().Speed); len(lines) != 5 {
 		t.Errorf("%q", lines)
 	}

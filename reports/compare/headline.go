@@ -33,6 +33,15 @@ func (f figure) values(side int) (mine, base float64) {
 	return gigabytes / *b.Seconds, gigabytes / *a.Seconds
 }
 
+// valuesText returns a text such as "41.20 against 48.47 GB/s".
+func (f figure) valuesText(side int) string {
+	mine, base := f.values(side)
+	if f.latency {
+		return textfmt.Time(mine) + " against " + textfmt.Time(base)
+	}
+	return textfmt.PreciseRate(mine) + " against " + textfmt.PreciseRate(base) + " GB/s"
+}
+
 // gain returns a side's change of speed. If the sides differ in ranks, that of a latency is not the Change of its cell.
 func (f figure) gain(side int) float64 {
 	mine, base := f.values(side)
@@ -153,12 +162,11 @@ func headlineOfTest(rows []*Row, side int) (h headline) {
 func (c *Comparison) headlineTexts(o outcome, named string) (texts []string) {
 	side := o.side
 	for _, f := range o.figures() {
-		mine, base := f.values(side)
-		text := fmt.Sprintf("bandwidth %s against %s GB/s", textfmt.PreciseRate(mine), textfmt.PreciseRate(base))
+		what := "bandwidth"
 		if f.latency {
-			text = fmt.Sprintf("latency %s against %s", textfmt.Time(mine), textfmt.Time(base))
+			what = "latency"
 		}
-		text += fmt.Sprintf(" at %s (%s)", f.row.size(), f.changeText(side))
+		text := fmt.Sprintf("%s %s at %s (%s)", what, f.valuesText(side), f.row.size(), f.changeText(side))
 		if table := c.inTable(f.row); table != named {
 			text, named = text+table, table
 		}

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/sliceutil"
 )
 
 // curveOf returns one launch on eight ranks. points has pairs of a size and its time in µs.
@@ -19,6 +20,15 @@ func curveOf(edit recordEdit, points ...float64) (all records) {
 		all = append(all, r)
 	}
 	return all
+}
+
+// repeated returns a side of one launch with eight equal ones, which are enough for a test.
+func repeated(s Side) Side {
+	var all records
+	for launch := range 8 {
+		all = append(all, recordtest.Modify(slices.Clone(s.Results), ofLaunch(launch))...)
+	}
+	return Side{s.Label, all}
 }
 
 func speedLinesOf(t *testing.T, sides ...Side) []string {
@@ -38,19 +48,16 @@ func TestKnownHeadlines(t *testing.T) {
 	}{
 		"half the bandwidth, less latency": {ordinary, curveOf(unedited, 8, 40, gib, 20e3), []string{
 			"b against a: bandwidth 93.95 against 187.9 GB/s at 1 GiB (-50.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
-			"measured once, largest loss: takes twice as long at 1 GiB",
-			median + "+50.0 % at 8 B (faster), -50.0 % at 1 GiB (slower)",
-			"a is faster at 1 GiB, and b at 8 B"}},
+			"measured once, largest loss: 93.95 against 187.9 GB/s at 1 GiB",
+			median + "+50.0 % at 8 B, -50.0 % at 1 GiB"}},
 		"a loss between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 40, 1024, 75, gib, 8e3), []string{
 			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "latency 40.00 µs against 60.00 µs at 8 B (-33.3 %)",
-			"measured once, largest loss: 20.0 % slower at 1 KiB",
-			median + "+9.5 % from 8 B to 1 KiB, +25.0 % at 1 GiB (faster)",
-			"b is slower at 1 KiB (-20.0 %), and faster at 8 B (+50.0 %)", "b is faster at 1 GiB"}},
+			"measured once, largest loss: 75.00 µs against 60.00 µs at 1 KiB",
+			median + "+9.5 % from 8 B to 1 KiB, +25.0 % at 1 GiB"}},
 		"a gain between the ends": {append(curveOf(unedited, 1024, 60), ordinary...), curveOf(unedited, 8, 60, 1024, 40, gib, 10.5e3), []string{
 			"b against a: bandwidth 179.0 against 187.9 GB/s at 1 GiB (-4.8 %)", "latency 60.00 µs against 60.00 µs at 8 B (0.0 %)",
-			"measured once", "largest gain: 50.0 % faster at 1 KiB",
-			median + "+22.5 % from 8 B to 1 KiB (faster), -4.8 % at 1 GiB",
-			"b is faster at 1 KiB"}},
+			"measured once", "largest gain: 40.00 µs against 60.00 µs at 1 KiB",
+			median + "+22.5 % from 8 B to 1 KiB, -4.8 % at 1 GiB"}},
 		"size 0, and a size of one side": {append(curveOf(unedited, 0, 1, 2*gib, 20e3), ordinary...),
 			append(curveOf(unedited, 0, 9), ordinary...), []string{"b against a: bandwidth 187.9 against 187.9 GB/s at 1 GiB (0.0 %)",
 				"latency 60.00 µs against 60.00 µs at 8 B (0.0 %)", "measured once",
@@ -58,8 +65,7 @@ func TestKnownHeadlines(t *testing.T) {
 		"only size 0": {curveOf(unedited, 0, 1), curveOf(unedited, 0, 9), []string{"b has nothing to compare with a"}},
 		"one large size": {ordinary, curveOf(unedited, gib, 8e3), []string{
 			"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %)", "measured once",
-			median + "+25.0 % at 1 GiB (faster)",
-			"b is faster at 1 GiB"}},
+			median + "+25.0 % at 1 GiB"}},
 		"one small size": {ordinary, curveOf(unedited, 8, 63), []string{
 			"b against a: latency 63.00 µs against 60.00 µs at 8 B (+5.0 %)", "measured once",
 			median + "-4.8 % at 8 B"}},
@@ -70,24 +76,22 @@ func TestKnownHeadlines(t *testing.T) {
 			append(curveOf(inPlace, 8, 50, gib, 8e3), curveOf(unedited, 8, 80, gib, 10e3)...), []string{
 				"b against a: bandwidth 234.9 against 187.9 GB/s at 1 GiB (+25.0 %) in all_reduce, in place",
 				"latency 50.00 µs against 50.00 µs at 8 B (0.0 %)",
-				"measured once, largest loss: 25.0 % slower at 8 B in all_reduce, out of place",
-				median + "-13.4 % at 8 B (slower), +11.8 % at 1 GiB (faster)",
-				"b is faster overall at 1 GiB, and a overall at 8 B"}},
+				"measured once, largest loss: 80.00 µs against 60.00 µs at 8 B in all_reduce, out of place",
+				median + "-13.4 % at 8 B, +11.8 % at 1 GiB"}},
 		"the scope whose bandwidth changes most": {append(curveOf(intra, 8, 10, gib, 5e3), ordinary...),
 			append(curveOf(intra, 8, 10, gib, 4e3), curveOf(unedited, 8, 240, gib, 11e3)...), []string{
 				"b against a: bandwidth 469.8 against 375.8 GB/s at 1 GiB (+25.0 %) in all_reduce, scope intra",
 				"latency 10.00 µs against 10.00 µs at 8 B (0.0 %)",
-				"measured once, largest loss: takes 4 times as long at 8 B in all_reduce, scope global",
-				median + "0.0 % at 8 B, +25.0 % at 1 GiB (faster)",
-				"in all_reduce, scope global: b is slower at 8 B (-75.0 %)",
-				"in all_reduce, scope intra: b is faster at 1 GiB"}},
+				"measured once, largest loss: 240.0 µs against 60.00 µs at 8 B in all_reduce, scope global",
+				median + "0.0 % at 8 B, +25.0 % at 1 GiB",
+				"in all_reduce, scope global: " + median + "-75.0 % at 8 B, -9.1 % at 1 GiB"}},
 		"link tests": {append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 25), curveOf(ofOp("write_lat"), 8, 2, 1<<20, 30)...),
 			append(curveOf(ofOp("write_bw"), 8, 1, 1<<20, 20), curveOf(ofOp("write_lat"), 8, 2.1, 1<<20, 15)...), []string{
 				"b against a: bandwidth 52.43 against 41.94 GB/s at 1 MiB (+25.0 %) in write_bw",
 				"latency 2.100 µs against 2.000 µs at 8 B (+5.0 %) in write_lat", "measured once",
-				"largest gain: twice as fast at 1 MiB in write_lat",
-				median + "0.0 % at 8 B, +25.0 % at 1 MiB (faster)",
-				"in write_lat: b is faster at 1 MiB (+100 %)", "in write_bw: b is faster at 1 MiB"}},
+				"largest gain: 15.00 µs against 30.00 µs at 1 MiB in write_lat",
+				median + "0.0 % at 8 B, +25.0 % at 1 MiB",
+				"in write_lat: " + median + "-4.8 % at 8 B, +100 % at 1 MiB"}},
 		// Its bus factor is 1.875 instead of 1.75.
 		"more ranks": {ordinary, curveOf(ofRanks(16), 8, 61, gib, 10e3), []string{
 			"b against a: bandwidth 201.3 against 187.9 GB/s at 1 GiB (+7.1 %)", "latency 61.00 µs against 60.00 µs at 8 B (+1.7 %)",
@@ -114,12 +118,16 @@ func TestTheFastestOfSeveralVariants(t *testing.T) {
 		{[]Side{once("b", 1.5, 1.2), once("c", 0.5, 1.4)}, "c is the fastest at 1 GiB, and b at 8 B", "c b a", "twice as long at 8 B"},
 		{[]Side{once("b", .9, .9), once("c", 1, .8)}, "a is the fastest at 1 GiB", "a b c", "a: 1.07 GB/s"},
 		{[]Side{once("b", 1, 1.01), once("c", 1, .5)}, "no winner: a and b tie", "b a c", "(-50.0 %)"},
-		{[]Side{once("b", 1, 2), once("c", 1, 2.1)}, "b and c are the fastest at 1 GiB", "c b a", "(+110 %)"},
+		{[]Side{once("b", 1, 2), once("c", 1, 2.02)}, "b and c are the fastest at 1 GiB", "c b a", "(+102 %)"},
 		{[]Side{once("b", 1.2, 1.2), wrong}, "b is the fastest from 8 B to 1 GiB", "b a w", "w: not ranked"},
 		{[]Side{once("b", 1.1, 3), short}, "short is the fastest at 8 B", "short b a", "(-50.0 %)"},
 		{append(many, once("best", 0.8, 1.13)), "best is the fastest at 1 GiB", "best a v8 v7 v6 v5 v4 v3 v2 v1 v0", "20.0 % slower at 8 B"},
 	} {
-		lines := speedLinesOf(t, append([]Side{once("a", 1, 1)}, c.variants...)...)
+		sides := append([]Side{once("a", 1, 1)}, c.variants...)
+		if first := speedLinesOf(t, sides...)[0]; first != "no winner without a test" {
+			t.Errorf("with one launch each: %q", first)
+		}
+		lines := speedLinesOf(t, sliceutil.Map(sides, repeated)...)
 		var order []string
 		for _, row := range lines[2:] {
 			label, _, _ := strings.Cut(row, ":")
@@ -144,9 +152,9 @@ func TestKnownOutcomes(t *testing.T) {
 		"not significant":  {[]Cell{judgedCell(Same, -0.15)}, "1||"},
 		"noise":            {[]Cell{noisyCell(0.4), noisyCell(0.3), judgedCell(Same, 0.331)}, "2 3 40||"},
 		"9.9 % longer":     {[]Cell{judgedCell(TooFew, 1/1.099-1), judgedCell(TooFew, 0.099)}, "3||"},
-		"10.1 % longer":    {[]Cell{judgedCell(TooFew, 1/1.101-1), judgedCell(TooFew, 0.101)}, "3|9.2 101|10.1 102"},
-		"too many rows":    {[]Cell{underpowered}, "3|30.0 101|"},
-		"a predicted loss": {[]Cell{judgedCell(Guessed, -0.2)}, "|20.0 101|"},
+		"10.1 % longer":    {[]Cell{judgedCell(TooFew, 1/1.101-1), judgedCell(TooFew, 0.101)}, "3|1.101 1.000 101|908.3 1.000 102"},
+		"too many rows":    {[]Cell{underpowered}, "3|1.429 1.000 101|"},
+		"a predicted loss": {[]Cell{judgedCell(Guessed, -0.2)}, "|1.250 1.000 101|"},
 	} {
 		all := comparisonOf(c.cells)
 		o, gain := all.outcome(1), ""
@@ -167,14 +175,16 @@ func TestKnownFastestSide(t *testing.T) {
 		"the larger gain":            {"", gain, judgedCell(Faster, 0.7), []int{2}},
 		"nearly equal gains":         {"", gain, judgedCell(Faster, 0.51), []int{1, 2}},
 		"only a significant gain":    {"", judgedCell(Same, 2), gain, []int{2}},
-		"an untested gain of 10.1 %": {"", judgedCell(TooFew, 0.101), loss, []int{1}},
-		"an untested gain of 9.9 %":  {"", judgedCell(TooFew, 0.099), loss, nil},
+		"an untested gain":           {"", judgedCell(TooFew, 2), loss, nil},
 		"all are slower":             {"", loss, loss, []int{0}},
 		"unless the baseline failed": {Failed, loss, loss, nil},
 		"one may be as fast":         {"", loss, same, nil},
 	} {
 		got := comparisonOf([]Cell{c.first}, []Cell{c.second})
 		got.Rows[0].Cells[0].Verdict = c.baseline
+		for _, x := range sliceutil.Pointers(got.Rows[0].Cells[1:]) {
+			x.Launches, x.Interval = 8, &[2]float64{*x.Seconds, *x.Seconds}
+		}
 		if sides := got.fastest(got.commonRows(1, 2), []int{1, 2}).sides; !slices.Equal(sides, c.want) {
 			t.Errorf("%s: sides %v, expected %v", name, sides, c.want)
 		}
@@ -193,8 +203,8 @@ func TestAJobLeadsWithItsMean(t *testing.T) {
 	for i := range job.Results {
 		job.Results[i].Source = FromTraining
 	}
-	expectListed(t, "speed", "job against test: 78.9 % faster on average over 2 cases, measured once|"+
-		"largest change: 4 times as fast in all_reduce of 8 B, scope cross|largest loss: 20.0 % slower at 1 GiB",
+	expectListed(t, "speed", "job against test: +78.9 % on average over 2 cases, measured once|"+
+		"largest change: 2.500 µs against 10.00 µs in all_reduce of 8 B, scope cross|largest loss: 0.86 against 1.07 GB/s at 1 GiB",
 		strings.Join(speedLinesOf(t, once("test", 1, 1), job), "|"))
 }
 

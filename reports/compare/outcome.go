@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/rdma/naming"
 	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -16,7 +17,7 @@ type outcome struct {
 	side int
 	headline
 	sizes, faster, slower int    // the numbers of sizes: all, and those with a significant change
-	gain, loss            *Row   // the largest that are significant, or untested and above sizerange.MinUntestedChange; or nil
+	gain, loss            *Row   // the largest that are significant, or untested and large; or nil
 	launches              int    // the fewest of the rows that have too few for a test; 0 if all have enough
 	predicted             bool   // in some row
 	hidden                string // where noise hides large differences, or ""
@@ -37,8 +38,11 @@ func magnitude(change float64) float64 { return math.Abs(math.Log1p(change)) }
 // isInsignificant reports whether the cell had enough launches for a test, which found no difference.
 func (c *Cell) isInsignificant() bool { return c.Verdict == Same && !c.underpowered }
 
-// direction reports whether the cell is faster than the baseline. It must have a Change.
+// direction returns that of a change that is significant, or untested and large. The cell must have a Change.
 func (c *Cell) direction() sizerange.Direction {
+	if c.isUntested() {
+		return sizerange.DirectionIfLarge(*c.Change)
+	}
 	return sizerange.Point{Change: *c.Change, Evidence: c.evidence()}.Direction()
 }
 
@@ -119,9 +123,23 @@ func (o outcome) evidenceText() string {
 	return strings.Join(parts, ", ")
 }
 
+// changeOf returns a text such as "14.0 % slower" if a test found that, and otherwise both numbers.
+func (r *Row) changeOf(side int) string {
+	x := &r.Cells[side]
+	if x.evidence() == sizerange.Significant {
+		return ratioText(*x.Change)
+	}
+	isLatency := r.Bytes <= sizerange.MaxSmall || strings.HasSuffix(r.Op, naming.Latency)
+	f := figure{row: r, latency: isLatency && !r.byBusbw}
+	if mine, _ := f.values(side); mine <= 0 {
+		return changeText(*x.Change)
+	}
+	return f.valuesText(side)
+}
+
 // changeIn returns a text such as "14.0 % slower at 1 KiB". It adds the row's table, unless that is the one named.
 func (c *Comparison) changeIn(r *Row, side int, named string) string {
-	text := ratioText(*r.Cells[side].Change) + " at " + r.size()
+	text := r.changeOf(side) + " at " + r.size()
 	if table := c.inTable(r); table != named {
 		text += table
 	}

@@ -56,6 +56,10 @@ func (r *Row) point(side, against int, margin float64) sizerange.Point {
 		}
 	case tested:
 		p.Evidence = x.evidence()
+	case against != 0 && x.Between != nil && other.Between != nil && !x.isUntested():
+		if max(x.Between[0], other.Between[0]) > min(x.Between[1], other.Between[1])+margin {
+			p.Evidence = sizerange.Significant // the intervals of their changes are apart
+		}
 	}
 	return p
 }
@@ -83,7 +87,7 @@ func (c *Comparison) rangeTexts(o outcome) (texts []string) {
 	if slices.ContainsFunc(c.Rows, func(r Row) bool { return r.Cells[o.side].Verdict == Wrong || r.Cells[o.side].Verdict == Beyond }) {
 		return nil
 	}
-	var losing, gaining []curve
+	var losing, gaining, untested []curve
 	for _, v := range c.curves(o.side) {
 		switch figures := o.figures(); {
 		case figures != nil && slices.Contains(v.rows, figures[0].row):
@@ -92,6 +96,8 @@ func (c *Comparison) rangeTexts(o outcome) (texts []string) {
 			losing = append(losing, v)
 		case v.spansIn(sizerange.Faster) != nil:
 			gaining = append(gaining, v)
+		case v.hasLargeUntestedChange(o.side):
+			untested = append(untested, v)
 		}
 	}
 	others := slices.Concat(losing, gaining)
@@ -104,6 +110,23 @@ func (c *Comparison) rangeTexts(o outcome) (texts []string) {
 	}
 	if omitted := min(len(gaining), len(others)-maxOtherCurves); omitted > 0 {
 		texts = append(texts, c.label(o.side)+" is faster in ranges of "+textfmt.Count(omitted, "more test"))
+	}
+	return append(texts, c.untestedTexts(untested)...)
+}
+
+func (v curve) hasLargeUntestedChange(side int) bool {
+	isLarge := func(r sizerange.Range) bool { return sizerange.DirectionIfLarge(r.Change) != sizerange.Tie }
+	return v.rows[0].Cells[side].isUntested() && slices.ContainsFunc(v.ranges, isLarge)
+}
+
+// untestedTexts gives the changes of a few curves, and names the others.
+func (c *Comparison) untestedTexts(curves []curve) (texts []string) {
+	shown := min(len(curves), maxOtherCurves)
+	for _, v := range curves[:shown] {
+		texts = append(texts, "in "+c.curveName(v.rows[0])+": "+v.mediansText())
+	}
+	if titles := sliceutil.Map(curves[shown:], func(v curve) string { return "(" + v.rows[0].curveTitle() + ")" }); len(titles) > 0 {
+		texts = append(texts, "the tables have more large changes in "+textfmt.Names(titles))
 	}
 	return texts
 }

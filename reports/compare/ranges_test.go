@@ -24,12 +24,13 @@ func sweptSide(label string, launches int, time func(bytes int64) float64) Side 
 }
 
 func TestSwappedInputsHaveTheSameWinners(t *testing.T) {
-	winners, named := regexp.MustCompile(`[ab] is faster [^;(]*$`), 0
+	winners := regexp.MustCompile(`[ab] is faster [^;(]*$`)
 	for seed := range uint64(12) {
 		random := rand.New(rand.NewPCG(seed, 1))
+		launches := []int{1, 2, 6, 8}[seed%4] // 62 rows need eight
 		side := func(label string) Side {
 			latency, rate := 20+10*random.Float64(), 1e5*(1+0.5*random.Float64())
-			return sweptSide(label, []int{1, 2, 6, 8}[seed%4], func(bytes int64) float64 {
+			return sweptSide(label, launches, func(bytes int64) float64 {
 				return (latency + float64(bytes)/rate) * math.Exp(0.03*random.NormFloat64())
 			})
 		}
@@ -38,18 +39,15 @@ func TestSwappedInputsHaveTheSameWinners(t *testing.T) {
 		if swapped := winners.FindString(strings.Join(speedLinesOf(t, b, a), ";")); got != swapped {
 			t.Errorf("seed %d: %q, but swapped %q", seed, got, swapped)
 		}
-		if got != "" {
-			named++
+		if (got != "") != (launches == 8) {
+			t.Errorf("seed %d: the winners of %d launches are %q", seed, launches, got)
 		}
-	}
-	if named < 6 {
-		t.Errorf("only %d seeds have a winner", named)
 	}
 }
 
 func TestAMedianHidesNoLoss(t *testing.T) {
-	a := sweptSide("a", 1, func(int64) float64 { return 100 })
-	b := sweptSide("b", 1, func(bytes int64) float64 {
+	a := sweptSide("a", 8, func(int64) float64 { return 100 })
+	b := sweptSide("b", 8, func(bytes int64) float64 {
 		switch {
 		case bytes >= 4<<30:
 			return 125
@@ -71,22 +69,24 @@ func TestEveryLosingOperationIsNamed(t *testing.T) {
 		a.Results = append(a.Results, curveOf(ofOp(op), 1024, 10)...)
 		b.Results = append(b.Results, curveOf(ofOp(op), 1024, 20)...)
 	}
-	got := strings.Join(speedLinesOf(t, a, b), "\n")
-	for _, op := range ops {
-		if !strings.Contains(got, op) {
-			t.Errorf("no %s in\n%s", op, got)
+	for _, sides := range [][]Side{{a, b}, {repeated(a), repeated(b)}} {
+		got := strings.Join(speedLinesOf(t, sides...), "\n")
+		for _, op := range ops {
+			if !strings.Contains(got, op) {
+				t.Errorf("no %s in\n%s", op, got)
+			}
 		}
 	}
 }
 
 func TestAWinEndsWhereItsGainEnds(t *testing.T) {
-	a := sweptSide("a", 1, func(int64) float64 { return 100 })
+	a := sweptSide("a", 8, func(int64) float64 { return 100 })
 	for dip, want := range map[int64]string{0: "b is faster from 1 MiB to 256 MiB", 8 << 20: "b is faster overall from 1 MiB to 256 MiB"} {
-		b := sweptSide("b", 1, func(bytes int64) float64 {
+		b := sweptSide("b", 8, func(bytes int64) float64 {
 			if bytes >= 1<<20 && bytes <= 256<<20 && bytes != dip {
 				return 80
 			}
-			return 104
+			return 101
 		})
 		if got := speedLinesOf(t, a, b); !slices.Contains(got, want) {
 			t.Errorf("%q lacks %q", got, want)

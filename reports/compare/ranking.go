@@ -47,10 +47,11 @@ func (c *Comparison) winnerTexts(t contest) (texts []string) {
 	return texts
 }
 
-// tieText names the sides that lose no range of a curve without a winner.
+// tieText names the sides that lose no range of a curve without a winner. A tie needs a test, too.
 func (c *Comparison) tieText(curve []*Row, variants []int) string {
 	tied := sliceutil.Filter(variants, func(side int) bool {
-		return sliceutil.All(c.judgeRanges(curve, side, 0), func(r sizerange.Range) bool { return r.Direction == sizerange.Tie })
+		isTested := sliceutil.All(curve, func(r *Row) bool { return !r.Cells[side].isUntested() })
+		return isTested && sliceutil.All(c.judgeRanges(curve, side, 0), func(r sizerange.Range) bool { return r.Direction == sizerange.Tie })
 	})
 	if !c.disqualified(0) {
 		tied = append(tied, 0)
@@ -60,8 +61,11 @@ func (c *Comparison) tieText(curve []*Row, variants []int) string {
 	if name := c.curveName(curve[0]); name != "" {
 		text += " in " + name
 	}
-	if len(tied) > 1 {
+	switch {
+	case len(tied) > 1:
 		text += ": " + textfmt.And(sliceutil.Map(tied, c.label)) + " tie"
+	case slices.ContainsFunc(variants, func(side int) bool { return curve[0].Cells[side].isUntested() }):
+		text += " without a test"
 	}
 	return text
 }

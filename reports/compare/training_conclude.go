@@ -17,7 +17,7 @@ func (c *Comparison) jobText(o outcome) string {
 		logSum += math.Log1p(*r.Cells[o.side].Change)
 	}
 	mean, at := math.Expm1(logSum/float64(len(rows))), largestChange(rows, o.side)
-	lead, largest := fmt.Sprintf("%s against %s: %s", b, a, ratioText(mean)), "largest change"
+	lead, largest := b+" against "+a+": ", "largest change"
 	switch {
 	case o.inconclusive():
 		return fmt.Sprintf("the difference between %s and %s is %s", b, a, o.hidden)
@@ -25,12 +25,12 @@ func (c *Comparison) jobText(o outcome) string {
 		return fmt.Sprintf("no significant difference between %s and %s (%s on average over %s)", b, a, changeText(mean),
 			textfmt.Count(o.sizes, "size"))
 	case len(rows) == 1:
-		return fmt.Sprintf("%s, %s (%s)", lead, o.evidenceText(), c.rowName(at))
+		return fmt.Sprintf("%s%s, %s (%s)", lead, at.changeOf(o.side), o.evidenceText(), c.rowName(at))
 	case o.faster+o.slower > 0:
 		largest = "largest significant change"
 	}
-	text := fmt.Sprintf("%s on average over %d cases, %s; %s: %s in %s", lead, len(rows), o.evidenceText(), largest,
-		ratioText(*at.Cells[o.side].Change), c.rowName(at))
+	text := fmt.Sprintf("%s%s on average over %d cases, %s; %s: %s in %s", lead, changeText(mean), len(rows), o.evidenceText(), largest,
+		at.changeOf(o.side), c.rowName(at))
 	if o.loss == at {
 		return text
 	}

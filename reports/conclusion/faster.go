@@ -36,6 +36,7 @@ type tie struct {
 }
 
 // fasterText names the faster algorithms of each operation that the last run measured with several. It judges the widest scope.
+// With too few launches for a test, it gives their numbers instead.
 func fasterText(measurements []record.Measurement) string {
 	own := sliceutil.Filter(sliceutil.Pointers(measurements), func(m *record.Measurement) bool {
 		return m.Run == measurements[len(measurements)-1].Run && m.HasStandardScope() && !m.IsPrediction() && m.Algorithm != ""
@@ -47,15 +48,41 @@ func fasterText(measurements []record.Measurement) string {
 		if cases == nil {
 			continue
 		}
-		first := cases[0][0]
-		lines = append(lines, textfmt.Words(first.Op, first.Scope)+": "+describeCurves(algorithmCurves(cases)))
-		untested = untested || first.Launches < stats.MinSamplesForInterval
+		name := textfmt.Words(cases[0][0].Op, cases[0][0].Scope) + ": "
+		if tested := sliceutil.Filter(cases, hasEnoughLaunches); tested != nil {
+			lines = append(lines, name+describeCurves(algorithmCurves(tested)))
+		} else {
+			lines, untested = append(lines, name+describeUntested(cases)), true
+		}
 	}
 	if untested {
-		lines = append(lines, fmt.Sprintf("a median gain below %s counts as noise, unless --launches is %d or more",
-			textfmt.Percent(sizerange.MinUntestedChange), stats.MinSamplesForInterval))
+		lines = append(lines, fmt.Sprintf("no winner without a test, which needs --launches %d", stats.MinSamplesForInterval))
 	}
 	return strings.Join(lines, "; ")
+}
+
+func hasEnoughLaunches(of []*record.Measurement) bool {
+	return sliceutil.All(of, func(m *record.Measurement) bool { return m.Launches >= stats.MinSamplesForInterval })
+}
+
+// describeUntested gives each algorithm's result at the smallest and the largest size.
+func describeUntested(cases [][]*record.Measurement) string {
+	bySize := func(a, b []*record.Measurement) int { return cmp.Compare(a[0].RequestedBytes(), b[0].RequestedBytes()) }
+	ends := [][]*record.Measurement{slices.MinFunc(cases, bySize), slices.MaxFunc(cases, bySize)}
+	return strings.Join(sliceutil.Distinct(sliceutil.Map(ends, describeCase)), ", ")
+}
+
+// describeCase returns a text such as "ring 22.0 µs and tree 12.0 µs at 8 B". Above the small sizes, it gives bus bandwidths.
+func describeCase(of []*record.Measurement) string {
+	size := of[0].RequestedBytes()
+	results := sliceutil.Map(of, func(m *record.Measurement) string {
+		value := textfmt.Time(m.Stats.Median)
+		if gbps, ok := m.Busbw(); ok && size > sizerange.MaxSmall {
+			value = textfmt.PreciseRate(gbps) + " GB/s"
+		}
+		return textfmt.SanitizeCell(m.RequestedAlgorithm()) + " " + value
+	})
+	return textfmt.And(results) + " at " + textfmt.Size(size)
 }
 
 // comparableCases returns the cases of one operation that several algorithms ran, in the widest scope that has any. There are

@@ -7,13 +7,18 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/sliceutil"
 )
 
-// algorithmRun returns one launch with these times at two small sizes, a medium one, and up to five large ones.
+// algorithmRun returns six launches with these times at two small sizes, a medium one, and up to five large ones.
 func algorithmRun(name string, seconds ...float64) (all []record.Result) {
 	sizes := []int64{8, 16 << 10, 256 << 10, 4 << 20, 16 << 20, 64 << 20, 256 << 20, 1 << 30}
 	for i, s := range seconds {
-		all = append(all, recordtest.Sample(record.GlobalScope, name, 8, sizes[i], s))
+		for launch := range 6 {
+			r := recordtest.Sample(record.GlobalScope, name, 8, sizes[i], s)
+			r.Launch = launch
+			all = append(all, r)
+		}
 	}
 	return all
 }
@@ -23,13 +28,14 @@ func TestTheFasterAlgorithm(t *testing.T) {
 	edited := func(results []record.Result, edit func(*record.Result)) []record.Result {
 		return recordtest.Modify(slices.Clone(results), edit)
 	}
-	launches := func(n int, results []record.Result) (all []record.Result) {
-		for launch := range n {
-			all = append(all, edited(results, func(r *record.Result) { r.Launch = launch })...)
-		}
-		return all
+	fiveLaunches := func(results []record.Result) []record.Result {
+		return sliceutil.Filter(results, func(r record.Result) bool { return r.Launch < 5 })
 	}
-	noisy := func(r *record.Result) { r.Seconds = append(slices.Repeat(r.Seconds, 4), 1, 100) }
+	noisy := func(r *record.Result) {
+		if r.Launch < 2 {
+			r.Seconds = []float64{1 + 99*float64(r.Launch)}
+		}
+	}
 	auto := func(r *record.Result) { r.Auto = true }
 	intra := func(r *record.Result) { r.Scope = record.IntraScope }
 	ring, tree := algorithmRun("ring", 10, 10, 10, 10, 10, 10, 10, 10), algorithmRun("tree", 5, 5, 8, 13)
@@ -45,23 +51,24 @@ func TestTheFasterAlgorithm(t *testing.T) {
 		"in either order":   {runs{tree, ring}, crossing},
 		"the widest scope":  {runs{edited(ring, intra), edited(algorithmRun("tree", 99), intra), ring, tree}, crossing},
 		"auto repeats one":  {runs{ring, tree, edited(tree, auto)}, crossing},
-		"auto finds better": {runs{ring[:1], tree, edited(algorithmRun("direct", 4), auto)}, "auto is faster at 8 B (+25 %)"},
+		"auto finds better": {runs{ring[:6], tree, edited(algorithmRun("direct", 4), auto)}, "auto is faster at 8 B (+25 %)"},
 		"auto is the other": {runs{ring, edited(algorithmRun("ring", 4), auto)}, "ring and auto are within the noise at 8 B"},
 		"wrong data":        {runs{ring, edited(tree, func(r *record.Result) { r.Wrong = new(int64(1)) })}, ""},
-		"noisy iterations":  {runs{edited(ring, noisy), edited(tree, noisy)}, tie},
+		"noisy launches":    {runs{edited(ring, noisy), edited(tree, noisy)}, tie},
 		"one odd size":      {runs{ring, algorithmRun("tree", 10, 10, 10, 10, 10, 30)}, "ring and tree are within the noise from 8 B to 64 MiB"},
-		"5 % in 5 launches": {runs{launches(5, ring), launches(5, algorithmRun("tree", 10.5, 10.5, 10.5, 10.5))}, tie},
-		"5 % in 6 launches": {runs{launches(6, ring), launches(6, algorithmRun("tree", 10.5))}, "ring is faster at 8 B (+5.0 %)"},
-		"1 % in 6 launches": {runs{launches(6, ring), launches(6, algorithmRun("tree", 10.1, 10.1, 10.1, 10.1))}, tie},
+		"five launches": {runs{fiveLaunches(ring), fiveLaunches(algorithmRun("tree", 5, 5, 5, 1e-3))},
+			"ring 10.00 s and tree 5.000 s at 8 B, ring 0.00073 GB/s and tree 7.34 GB/s at 4 MiB"},
+		"5 % in 6 launches": {runs{ring, algorithmRun("tree", 10.5)}, "ring is faster at 8 B (+5.0 %)"},
+		"1 % in 6 launches": {runs{ring, algorithmRun("tree", 10.1, 10.1, 10.1, 10.1)}, tie},
 		"a slow third":      {runs{ring, algorithmRun("tree", 10, 10, 10, 10), algorithmRun("direct", 20, 20, 20, 20)}, tie},
-		"an odd size is no crossover": {runs{ring[3:], algorithmRun("tree", 1, 1, 1, 20, 5, 20, 20)},
+		"an odd size is no crossover": {runs{ring[3*6:], algorithmRun("tree", 1, 1, 1, 20, 5, 20, 20)},
 			"ring is faster from 4 MiB to 256 MiB (+100 %)"},
-		"a crossover among large sizes": {runs{ring[3:], algorithmRun("tree", 1, 1, 1, 8, 8, 8, 15, 15)},
+		"a crossover among large sizes": {runs{ring[3*6:], algorithmRun("tree", 1, 1, 1, 8, 8, 8, 15, 15)},
 			"tree is faster at most sizes from 4 MiB to 1 GiB (+25 %), ring from 256 MiB to 1 GiB (+50 %), " +
 				"crossover between 64 MiB and 256 MiB"},
 		"ties around a win": {runs{ring, algorithmRun("tree", 10, 10, 5, 10)},
 			"tree is faster at 256 KiB (+100 %), ring and tree are within the noise from 8 B to 16 KiB and at 4 MiB"},
-		"only two sizes": {runs{ring[3:], algorithmRun("tree", 1, 1, 1, 8, 20)},
+		"only two sizes": {runs{ring[3*6:], algorithmRun("tree", 1, 1, 1, 8, 20)},
 			"tree is faster at 4 MiB (+25 %), ring at 16 MiB (+100 %), crossover between 4 MiB and 16 MiB"},
 	} {
 		end := FromResults(slices.Concat(c.runs...))

@@ -51,10 +51,10 @@ func (c seededCurve) trial(name string, launches int) compare.Trial {
 }
 
 // figuresOf returns what a conclusion must say of a variant, in this order.
-func figuresOf(base, variant seededCurve) []string {
-	busbw := func(c seededCurve) string { return textfmt.PreciseRate(1.75 * (1 << 30) / c[4] / 1e9) }
+func figuresOf(base, variant seededCurve, isTested bool) []string {
+	busbw := func(c seededCurve, i int) string { return textfmt.PreciseRate(1.75 * float64(curveSizes[i]) / c[i] / 1e9) }
 	want := []string{
-		fmt.Sprintf("bandwidth %s against %s GB/s at 1 GiB (", busbw(variant), busbw(base)),
+		fmt.Sprintf("bandwidth %s against %s GB/s at 1 GiB (", busbw(variant, 4), busbw(base, 4)),
 		fmt.Sprintf("latency %s against %s at 8 B (", textfmt.Time(variant[0]), textfmt.Time(base[0])),
 	}
 	var longer []float64
@@ -62,8 +62,16 @@ func figuresOf(base, variant seededCurve) []string {
 		longer = append(longer, variant[i]/base[i])
 	}
 	if most := slices.Max(longer); most > 1.1 {
-		at := curveSizes[slices.Index(longer, most)]
-		want = append(want, fmt.Sprintf("largest loss: %.1f %% slower at %s", 100*(1-1/most), textfmt.Size(at)))
+		i := slices.Index(longer, most)
+		loss := fmt.Sprintf("%.1f %% slower", 100*(1-1/most))
+		switch {
+		case isTested:
+		case curveSizes[i] <= 32<<10:
+			loss = textfmt.Time(variant[i]) + " against " + textfmt.Time(base[i])
+		default:
+			loss = busbw(variant, i) + " against " + busbw(base, i) + " GB/s"
+		}
+		want = append(want, "largest loss: "+loss+" at "+textfmt.Size(curveSizes[i]))
 	}
 	return want
 }
@@ -101,7 +109,8 @@ func TestEveryConclusionHasBothFiguresAndTheLargestLoss(t *testing.T) {
 			t.Fatal(err)
 		}
 		swept.Advise(trials)
-		want := figuresOf(base, variant)
+		isTested := launches >= 6
+		want := figuresOf(base, variant, isTested)
 		for command, o := range map[string]*compare.Overview{"compare": compared.Overview(), "sweep": swept.Overview()} {
 			for medium, text := range conclusionsOf(t, o) {
 				if lacks := func(s string) bool { return !strings.Contains(text, s) }; slices.ContainsFunc(want, lacks) ||
@@ -109,10 +118,10 @@ func TestEveryConclusionHasBothFiguresAndTheLargestLoss(t *testing.T) {
 					t.Errorf("seed %d, %s, %s: expected %q in %s", seed, command, medium, want, text)
 				}
 				if advisesFile := swept.Advice != nil && swept.Advice.Setting == 0; command == "compare" || !advisesFile {
-					expectRanges(t, text, base, variant)
+					expectRanges(t, text, base, variant, isTested)
 				}
 				if command == "compare" {
-					expectFasterSides(t, text, name, base, variant)
+					expectFasterSides(t, text, name, base, variant, isTested)
 				} else if advice := conclusion.SpeedLines(o.Conclusion.Advice)[0]; !strings.HasPrefix(strings.TrimPrefix(text, "advice "), advice) {
 					t.Errorf("seed %d, %s: the sweep does not begin with its advice: %s", seed, medium, text)
 				}
@@ -128,7 +137,7 @@ func speedsByRange(base, variant seededCurve) map[string]float64 {
 }
 
 // expectRanges checks the median change and the verdict of each range.
-func expectRanges(t *testing.T, text string, base, variant seededCurve) {
+func expectRanges(t *testing.T, text string, base, variant seededCurve, isTested bool) {
 	t.Helper()
 	sizes := map[string]string{"small": "from 8 B to 4 KiB", "medium": "at 256 KiB", "large": "from 16 MiB to 1 GiB"}
 	for class, speed := range speedsByRange(base, variant) {
@@ -137,14 +146,15 @@ func expectRanges(t *testing.T, text string, base, variant seededCurve) {
 			t.Fatalf("no change of %s messages in %s", class, text)
 		}
 		percent, err := strconv.ParseFloat(got[1], 64)
-		if err != nil || math.Abs(percent-100*(speed-1)) > 0.5 || (got[2] == "faster") != (speed > 1.1) || (got[2] == "slower") != (speed < 0.9) {
+		isFaster, isSlower := isTested && speed > 1.1, isTested && speed < 0.9
+		if err != nil || math.Abs(percent-100*(speed-1)) > 0.5 || (got[2] == "faster") != isFaster || (got[2] == "slower") != isSlower {
 			t.Errorf("%s messages have %.3f times the speed: %s", class, speed, text)
 		}
 	}
 }
 
 // expectFasterSides checks that a comparison begins with its figures, and names the faster side in each range.
-func expectFasterSides(t *testing.T, text, name string, base, variant seededCurve) {
+func expectFasterSides(t *testing.T, text, name string, base, variant seededCurve, isTested bool) {
 	t.Helper()
 	if !strings.HasPrefix(strings.TrimPrefix(text, "speed "), name+" against Ring: bandwidth") {
 		t.Errorf("it does not begin with the bandwidth: %s", text)
@@ -155,7 +165,7 @@ func expectFasterSides(t *testing.T, text, name string, base, variant seededCurv
 			own := regexp.MustCompile(side + `( is faster)?( (and )?(at|from|to) \d+ [KMG]?i?B)+`).FindString(text)
 			return regexp.MustCompile(covers[class]).MatchString(own)
 		}
-		if wins(name) != (speed > 1.1) || wins("Ring") != (speed < 0.9) {
+		if wins(name) != (isTested && speed > 1.1) || wins("Ring") != (isTested && speed < 0.9) {
 			t.Errorf("%s messages have %.3f times the speed: %s", class, speed, text)
 		}
 	}

@@ -1,10 +1,14 @@
 package sizerange
 
-import "busbw/reports/stats"
+import (
+	"cmp"
 
-// MinUntestedChange is the fraction by which one time must exceed the other to count without a test. It is our choice:
-// single launches often differ by a few percent.
-const MinUntestedChange = 0.1
+	"busbw/reports/stats"
+)
+
+// minLargeChange is the fraction by which one time must exceed the other to be worth a mention. It is our choice: single
+// launches often differ by a few percent.
+const minLargeChange = 0.1
 
 // Direction reports whether the variant is faster than the baseline. Its negation is the baseline's direction.
 type Direction int
@@ -33,18 +37,20 @@ type Point struct {
 	Evidence Evidence
 }
 
-// Direction returns the direction of a significant change, or of an untested one beyond MinUntestedChange.
+// Direction returns the direction of a significant change. Without a test, no change has one.
 func (p Point) Direction() Direction {
-	factor := 1.0
-	if p.Evidence == Untested {
-		factor += MinUntestedChange
-	}
-	switch {
-	case p.Evidence == Noise:
+	if p.Evidence != Significant {
 		return Tie
-	case 1+p.Change > factor:
+	}
+	return Direction(cmp.Compare(p.Change, 0))
+}
+
+// DirectionIfLarge returns the direction of a change of speed beyond minLargeChange, whatever its evidence.
+func DirectionIfLarge(change float64) Direction {
+	switch {
+	case 1+change > 1+minLargeChange:
 		return Faster
-	case 1+p.Change < 1/factor:
+	case 1+change < 1/(1+minLargeChange):
 		return Slower
 	}
 	return Tie

@@ -119,7 +119,7 @@ func judgeSpan(points []Point) Span {
 	logs := sliceutil.Map(points, func(p Point) float64 { return math.Log1p(p.Change) })
 	s := Span{From: points[0].Bytes, To: points[len(points)-1].Bytes, Change: math.Expm1(stats.Median(logs)), Direction: majority(points)}
 	// With an even count, the median can lie between a point that differs and one that does not.
-	median := Point{Change: s.Change}.Direction()
+	median := DirectionIfLarge(s.Change)
 	if s.Direction == Tie && 2*count(points, median) == len(points) && count(points, -median) < count(points, median) {
 		s.Direction = median
 	}

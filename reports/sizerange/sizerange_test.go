@@ -62,6 +62,9 @@ func TestAClearLossIsNamed(t *testing.T) {
 	for seed := range uint64(seeds) {
 		random := rand.New(rand.NewPCG(seed, 3))
 		points := seededPoints(random, 1)
+		for i := range points {
+			points[i].Evidence = Evidence(random.IntN(3))
+		}
 		sizes := sliceutil.Distinct(sliceutil.Map(points, func(p Point) int64 { return p.Bytes }))
 		sizes = sizes[random.IntN(len(sizes)):]
 		if len(sizes) < 3 || ClassOf(sizes[0]) != ClassOf(sizes[2]) {
@@ -69,7 +72,7 @@ func TestAClearLossIsNamed(t *testing.T) {
 		}
 		for i := range points {
 			if slices.Contains(sizes[:3], points[i].Bytes) {
-				points[i].Change = -0.1 - 0.5*random.Float64()
+				points[i].Change, points[i].Evidence = -0.1-0.5*random.Float64(), Significant
 			}
 		}
 		r, _ := Find(Judge(points), ClassOf(sizes[0]))
@@ -87,13 +90,12 @@ func TestKnownRanges(t *testing.T) {
 		median    float64
 		direction Direction
 	}{
-		"just below":         {[]float64{0, 0.099, 5}, Untested, 0.099, Tie},
-		"just above":         {[]float64{-0.5, 0.101, 5}, Untested, 0.101, Faster},
+		"untested":           {[]float64{4, 5, 6}, Untested, 5, Tie},
 		"significant":        {[]float64{-0.03}, Significant, -0.03, Slower},
 		"noise":              {[]float64{-0.3, -0.3}, Noise, -0.3, Tie},
-		"half gain":          {[]float64{0, 0, 0.44, 0.44}, Untested, 0.2, Faster},
-		"half gain a little": {[]float64{0, 0, 0.1025, 0.1025}, Untested, 0.05, Tie},
-		"the rest lose":      {[]float64{-0.5, -0.5, 7, 7}, Untested, 1, Tie},
+		"half gain":          {[]float64{0, 0, 0.44, 0.44}, Significant, 0.2, Faster},
+		"half gain a little": {[]float64{0, 0, 0.1025, 0.1025}, Significant, 0.05, Tie},
+		"the rest lose":      {[]float64{-0.5, -0.5, 7, 7}, Significant, 1, Tie},
 	} {
 		points := sliceutil.Map(c.changes, func(change float64) Point { return Point{8, change, c.evidence} })
 		r := Judge(append(points, Point{Bytes: 0, Change: 9}))[0]

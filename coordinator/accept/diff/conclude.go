@@ -82,19 +82,15 @@ func (c *Comparison) speedText(judged, losses []row) string {
 	return strings.Join(parts, "; ")
 }
 
-// changeSentence returns a text such as "15.0 % slower in port, one way (41.20 against 48.47 GB/s)".
+// changeSentence returns a text such as "-15.0 % in port, one way (41.20 against 48.47 GB/s)".
 func (c *Comparison) changeSentence(r row) string {
-	change := fmt.Sprintf("%.1f %% faster", 100*r.change())
-	if r.change() < 0 {
-		change = fmt.Sprintf("%.1f %% slower", -100*r.change())
-	}
 	values := fmt.Sprintf("%s against %s", textfmt.PreciseRate(r.cells[1].Value), r.value(0))
 	for side, node := range r.nodes {
 		if slices.Contains(c.only[side], node) {
 			values += fmt.Sprintf(", but only %s has its worst node, %s", c.sides[side].Label, textfmt.SanitizeNode(node))
 		}
 	}
-	return fmt.Sprintf("%s in %s (%s)", change, r.name(), values)
+	return fmt.Sprintf("%s in %s (%s)", compare.ChangeText(r.change()), r.name(), values)
 }
 
 // name returns the name of a row outside its table.

@@ -81,7 +81,7 @@ func TestHeadlineIsTheLargestLoss(t *testing.T) {
 				worst, name = change, heading
 			}
 		}
-		want, verdict := fmt.Sprintf("largest loss: %.1f %% slower in %s (", -100*worst, name), record.Warn
+		want, verdict := fmt.Sprintf("largest loss: %.1f %% in %s (", 100*worst, name), record.Warn
 		if worst >= -0.02 {
 			want, verdict = "no loss above 2.0 % in 8 tests", record.Pass
 		}
@@ -275,7 +275,7 @@ func TestFiveHundredNodesFitTwoScreens(t *testing.T) {
 	for _, format := range Formats().Names() {
 		text := written(t, c, format)
 		lacks := func(want string) bool { return !strings.Contains(text, want) }
-		wants := []string{"10.4 % slower in port", "NIC firmware", "passed → failed", "one sample"}
+		wants := []string{"10.4 % in port", "NIC firmware", "passed → failed", "one sample"}
 		if slices.ContainsFunc(wants, lacks) || strings.Contains(text, "\x1b") || strings.Contains(text, "<x>") && format == "html" {
 			t.Errorf("%s lacks one of %q, or has a label as markup:\n%.5000s", format, wants, text)
 		}
