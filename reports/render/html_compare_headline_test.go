@@ -52,7 +52,9 @@ func (c seededCurve) trial(name string, launches int) compare.Trial {
 
 // figuresOf returns what a conclusion must say of a variant, in this order.
 func figuresOf(base, variant seededCurve, isTested bool) []string {
-	busbw := func(c seededCurve, i int) string { return textfmt.PreciseRate(1.75 * float64(curveSizes[i]) / c[i] / 1e9) }
+	busbw := func(c seededCurve, i int) string {
+		return textfmt.PreciseRate(1.75 * float64(curveSizes[i]) / c[i] / 1e9)
+	}
 	want := []string{
 		fmt.Sprintf("bandwidth %s against %s GB/s at 1 GiB (", busbw(variant, 4), busbw(base, 4)),
 		fmt.Sprintf("latency %s against %s at 8 B (", textfmt.Time(variant[0]), textfmt.Time(base[0])),

@@ -275,7 +275,7 @@ func TestFiveHundredNodesFitTwoScreens(t *testing.T) {
 	for _, format := range Formats().Names() {
 		text := written(t, c, format)
 		lacks := func(want string) bool { return !strings.Contains(text, want) }
-		wants := []string{"10.4 % in port", "NIC firmware", "passed → failed", "one sample"}
+		wants := []string{"-10.4", " % in port", "NIC firmware", "passed → failed", "one sample"}
 		if slices.ContainsFunc(wants, lacks) || strings.Contains(text, "\x1b") || strings.Contains(text, "<x>") && format == "html" {
 			t.Errorf("%s lacks one of %q, or has a label as markup:\n%.5000s", format, wants, text)
 		}
