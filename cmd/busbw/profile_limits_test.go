@@ -111,7 +111,10 @@ func TestLogBeyondTheLimits(t *testing.T) {
 func TestRetestUsesTheGivenProfile(t *testing.T) {
 	text, _, _ := clitest.Run(t, "profile", "show", "hgx-h100-ndr")
 	text = strings.Replace(text, "at_least: 346.5", "at_least: 490", 1)
-	log := filepath.Join(top, "docs", "examples", "all_reduce.log")
+	log, err := filepath.Abs(filepath.Join(top, "docs", "examples", "all_reduce.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, name := range []string{"hgx-h100-ndr", "auto", "mine"} {
 		file := describeIn(t, strings.Replace(text, "name: hgx-h100-ndr", "name: "+name, 1))
 		for _, command := range []string{"import", "report", "report --network 8x400"} {
