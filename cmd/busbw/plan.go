@@ -17,7 +17,6 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
-	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -68,7 +67,7 @@ busbw compare.`,
   busbw plan cluster.yaml --split "MOD 8"         # groups with one rank of each node
   busbw plan cluster.yaml --step-bytes 14G --buckets 560 --compute 300ms --overlap 0.8
   busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --nodes 64,256
-  busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --format sheet   # the measured counts
+  busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --format sheet   # 2 to 32 nodes
   busbw plan --like nodes-2.log --network 8x400 --nodes 16
   busbw plan --like nodes-8.log --profile hgx-h100-ndr --what-if 4x400
   busbw plan --like results/RUN.jsonl.zst --check  # prediction error`,
@@ -95,7 +94,8 @@ busbw compare.`,
 	}
 	fl := cmd.Flags()
 	fl.SortFlags = false
-	fl.StringSliceVar(&f.ops, "op", []string{"all_reduce"}, "operations: "+joinNames(collectives.Ops()))
+	fl.StringSliceVar(&f.ops, "op", nil,
+		"operations: "+joinNames(collectives.Ops())+" (default: all_reduce, or those of --like if it has only others)")
 	fl.StringVar(&f.engine, "engine", "", "nccl, or native for busbw's own schedules (default: nccl; with --like, as measured)")
 	fl.StringSliceVar(&f.algos, "algo", []string{record.BestAlgorithm},
 		"best for the engine's choice, or schedules, which imply --engine native")
@@ -143,7 +143,7 @@ func (f *planFlags) validate(files []string) error {
 		return errors.New("plan needs a description (busbw plan --example prints one), --profile NAME or --like FILE")
 	case len(files) == 1 && f.profile.name != "":
 		return errors.New("--profile replaces the description: give one of them")
-	case len(f.ops) == 0 || len(f.algos) == 0:
+	case f.ops != nil && len(f.ops) == 0, len(f.algos) == 0:
 		return errors.New("--op and --algo need at least one name")
 	case !slices.Contains(plan.Metrics(), plan.Metric(f.metric)):
 		return fmt.Errorf("--metric %q: expected auto, busbw or time", f.metric)
@@ -186,20 +186,12 @@ func readDescription(name string) (*plan.Cluster, error) {
 	return c, nil
 }
 
-// isForPeople reports whether no program reads the cases, so that the measurements may choose them.
-func (f *planFlags) isForPeople() bool {
-	formats := []string{fmtutil.TableFormat, fmtutil.DetailFormat, fmtutil.MarkdownFormat, fmtutil.HTMLFormat}
-	return f.output == "" && slices.Contains(formats, f.format)
-}
-
 // request turns the flags into a request, and reads the files that they name.
 func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, err error) {
 	q = &plan.Request{
-		Engine: f.engine, Algorithms: f.algos, Nodes: f.nodes, Curve: f.format == fmtutil.HTMLFormat, Step: f.step(), Progress: errs,
+		Engine: f.engine, Algorithms: f.algos, Nodes: f.nodes, AsMeasured: !f.hasSizes, Step: f.step(), Progress: errs,
 		Command: f.command, Wanted: cmp.Or(f.whatIf, cmp.Or(files...), f.profile.network),
 	}
-	q.Extend = f.isForPeople()
-	q.AsMeasured = f.isForPeople() && !f.hasSizes
 	if q.Sizes, err = f.series.sizeList(); err != nil {
 		return nil, usageError{err}
 	}
@@ -239,6 +231,9 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 	}
 	if q.Like, q.LikeFiles, err = readMeasurements(errs, f.like); err != nil {
 		return nil, err
+	}
+	if q.Ops == nil {
+		q.Ops = q.MeasuredOps()
 	}
 	if f.profile.name == "" && f.profile.network != "" {
 		if q.Cluster, err = f.withNetwork(q); err != nil {

@@ -26,8 +26,9 @@ type Prediction struct {
 	Extrapolated []string
 	Note         string // optional footnote
 
-	cell     *scaling.Cell // nil unless the case was measured; Seconds is its time, if that is valid
-	modelled float64       // with a cell, the seconds of the model
+	cell     *scaling.Cell  // nil unless the case was measured; Seconds is its time, if that is valid
+	table    *scaling.Table // of cell
+	modelled float64        // with a cell, the seconds of the model
 }
 
 // Term is a component of the time. Share is the fraction of the time that would vanish if it were free.

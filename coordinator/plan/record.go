@@ -75,7 +75,7 @@ func (r *Report) Records(o Origin) []record.Result {
 					m.Basis = d.basis
 				}
 				if i == 0 && s.Predictions[len(s.Predictions)-1].Split == nil {
-					m.Measured = d.measured(&s)
+					m.Measured = d.modelOf(s.Op).measured(&s)
 				}
 				if r.Step != nil {
 					m.Step = r.Step.of(p)

@@ -13,7 +13,6 @@ import (
 	"busbw/collectives"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -31,9 +30,8 @@ type Request struct {
 	Engine     string
 	Ops        []collectives.Op
 	Algorithms []string // record.BestAlgorithm, or schedules of the native engine
-	Nodes      []int    // nil: those of each design, or the measured counts
+	Nodes      []int    // nil: those of each design, or the measured counts and larger ones
 	Curve      bool     // without Nodes, also predict the powers of two below the design's nodes
-	Extend     bool     // without Nodes, show all measured counts, and larger ones
 	Sizes      []int64
 	AsMeasured bool             // the sizes of Like replace Sizes, if it has collectives
 	Split      record.SplitRule // cuts each job into groups that run side by side
@@ -71,6 +69,15 @@ type Design struct {
 	network   string            // as described; never a guess of the fit
 	basis     []record.ModelFact
 	groupings map[int]grouping // by number of nodes
+	rooted    *Design          // fitted to sample.forRooted; nil without that
+}
+
+// modelOf returns the design that predicts an operation.
+func (d *Design) modelOf(op collectives.Op) *Design {
+	if op.Rooted() && d.rooted != nil {
+		return d.rooted
+	}
+	return d
 }
 
 // Series holds the predictions of one operation and requested algorithm, by number of nodes and then by size.
@@ -100,7 +107,7 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 		clusters = append(clusters, q.WhatIf)
 	}
 	for _, c := range clusters {
-		d, err := q.newDesign(engine, r.sample, c, r.Designs)
+		d, err := q.newDesign(engine, r.sample, c, cmp.Or(r.Designs...))
 		if err != nil {
 			return &Report{}, err
 		}
@@ -162,15 +169,16 @@ func (q *Request) engine() (string, error) {
 }
 
 // newDesign returns the model of a cluster, fitted to the sample of q.Like if there is any. c may then be nil.
-func (q *Request) newDesign(engine string, s *sample, c *Cluster, earlier []*Design) (*Design, error) {
+// first is nil, or the design that it is compared with.
+func (q *Request) newDesign(engine string, s *sample, c *Cluster, first *Design) (*Design, error) {
 	d, results := &Design{Engine: engine, network: c.network(), sample: s}, q.Like
 	var err error
-	whatIf := len(earlier) > 0
+	whatIf := first != nil
 	switch {
 	case len(results) == 0:
 		d.machine = c.Described()
 	case engine == record.NCCLEngine && whatIf && q.knowsMeasuredRates() && c.statesRates():
-		d.like = earlier[0].like.appliedTo(*c, q.Cluster)
+		d.like = first.like.appliedTo(*c, q.Cluster)
 		d.machine = d.like.machine
 	case engine == record.NCCLEngine:
 		if d.like, err = fitNCCL(s, c); err == nil {
@@ -189,7 +197,14 @@ func (q *Request) newDesign(engine string, s *sample, c *Cluster, earlier []*Des
 		d.links = c.lineRates()
 	}
 	d.basis = d.describe(c.isDescribed())
-	return d, nil
+	if s.forRooted == nil {
+		return d, nil
+	}
+	if whatIf {
+		first = first.rooted
+	}
+	d.rooted, err = q.newDesign(engine, s.forRooted, c, first)
+	return d, err
 }
 
 // statesRates reports whether the rates of c can be compared with those of another design.
@@ -263,14 +278,10 @@ func (q *Request) nodeCounts(d *Design) []int {
 	}
 	m := d.machine
 	var counts []int
-	extends := q.Extend && len(q.Like) > 0 && q.WhatIf == nil
-	switch {
-	case extends:
+	if len(q.Like) > 0 && q.WhatIf == nil {
 		counts = q.extendedCounts(d)
-	case !q.Cluster.isDescribed() && q.WhatIf == nil:
-		counts = append(q.measuredCounts(d), d.countsOf(slices.Concat(d.sample.tables, d.sample.others), (*scaling.Cell).Valid)...)
 	}
-	if q.Curve && q.WhatIf == nil && (!extends || q.Cluster.isDescribed()) {
+	if q.Curve && q.WhatIf == nil {
 		domain := m.domainNodes()
 		for nodes := 2; nodes < min(domain, m.Nodes); nodes *= 2 {
 			counts = append(counts, nodes)
@@ -287,7 +298,7 @@ func (q *Request) nodeCounts(d *Design) []int {
 // extendedCounts returns the counts of the extended tables. Unless a description has more nodes, it adds twice and four times the
 // largest, if the model can predict those.
 func (q *Request) extendedCounts(d *Design) []int {
-	counts := d.countsOf(d.sample.tables, func(*scaling.Cell) bool { return true })
+	counts := d.extendedTableCounts()
 	if len(counts) == 0 {
 		counts = q.measuredCounts(d)
 	}
@@ -301,11 +312,11 @@ func (q *Request) extendedCounts(d *Design) []int {
 	return sliceutil.Filter(counts, d.canPredict)
 }
 
-// countsOf returns the numbers of the design's nodes on which a test of all ranks has a cell that keep accepts.
-func (d *Design) countsOf(tables []*scaling.Table, keep func(*scaling.Cell) bool) (counts []int) {
-	for _, t := range ofEngine(tables, d.Engine) {
+// extendedTableCounts returns the numbers of the design's nodes on which a test of all ranks has a cell.
+func (d *Design) extendedTableCounts() (counts []int) {
+	for _, t := range ofEngine(d.sample.tables, d.Engine) {
 		for _, c := range t.Cells {
-			if t.Whole && c.Ranks == c.Nodes*d.machine.GPUs && keep(c) {
+			if t.Whole && c.Ranks == c.Nodes*d.machine.GPUs {
 				counts = append(counts, c.Nodes)
 			}
 		}
@@ -374,7 +385,7 @@ func (r *Report) predictSeries(ctx context.Context, d *Design, s *Series, bar *t
 			for i := range todo {
 				o := outcome{Prediction: s.Predictions[i], err: ctx.Err()}
 				if o.err == nil {
-					o.skipped, o.err = d.predictCase(s.Algorithm, &o.Prediction)
+					o.skipped, o.err = d.modelOf(s.Op).predictCase(s.Algorithm, &o.Prediction)
 				}
 				outcomes[i] <- o
 			}
@@ -468,6 +479,7 @@ func (r *Report) ratio(a, b *Prediction) record.Estimate {
 
 // withoutSHARP returns p with the likely time that it has if SHARP gains nothing.
 func (d *Design) withoutSHARP(p Prediction) *Prediction {
+	d = d.modelOf(p.Op)
 	system := d.machine.NCCLSystem()
 	if d.like != nil {
 		system = d.like.system

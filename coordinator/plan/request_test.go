@@ -74,11 +74,10 @@ func TestMeasuredCountsAreTheDefault(t *testing.T) {
 		want     []int
 		measured int
 	}{
-		"several runs":  {Request{Like: runs(16, 2, 6)}, []int{2, 6, 16}, 3},
-		"one node":      {Request{Like: runs(1, 2)}, []int{1, 2}, 2},
-		"a page":        {Request{Like: runs(6, 16), Curve: true}, []int{2, 4, 6, 8, 16}, 2},
+		"several runs":  {Request{Like: runs(16, 2, 6)}, []int{2, 6, 16, 32, 64}, 3},
+		"one node":      {Request{Like: runs(1, 2)}, []int{1, 2, 4, 8}, 2},
 		"--nodes":       {Request{Like: runs(2, 4), Nodes: []int{8, 4}}, []int{8, 4}, 1},
-		"a description": {Request{Like: runs(2, 4), Cluster: described}, []int{described.Nodes}, 0},
+		"a description": {Request{Like: runs(2, 4), Cluster: described}, []int{2, 4, described.Nodes}, 2},
 	} {
 		c.q.Ops, c.q.Algorithms, c.q.Sizes = []collectives.Op{collectives.AllReduce}, []string{record.BestAlgorithm}, []int64{4 << 30}
 		r, err := c.q.Run(t.Context())

@@ -19,6 +19,8 @@ type sample struct {
 	results []record.Result  // of the runs of tables, and pair tests; they show the hardware
 	all     []record.Result  // what the cells point to, in the order of the request
 	skipped []string
+
+	forRooted *sample // with the cells of rooted operations too, if both kinds are predicted and those were measured; else nil
 }
 
 // Why a result is not fitted.
@@ -26,9 +28,11 @@ const (
 	variantsSkipped = "results of a split, or measured with -G, -u, -y, or an -a other than 1"
 	faultsSkipped   = "results that failed, have wrong data, are of a failed job, or are predictions"
 	emptySkipped    = "results of 0 B, of one rank or of unknown operations"
+	rootedSkipped   = "results of broadcast, reduce, gather or scatter, except to predict these operations (--op)"
 )
 
-// newSample selects the measurements from which to predict ops on an engine.
+// newSample selects the measurements from which to predict ops on an engine. The iterations of a rooted operation overlap,
+// so that a small one takes the same time on any number of nodes. It would give the other operations far too little latency.
 func newSample(results []record.Result, engine string, ops []collectives.Op) *sample {
 	s := &sample{all: typicalGroups(results)}
 	for _, r := range sliceutil.Pointers(s.all) {
@@ -44,6 +48,8 @@ func newSample(results []record.Result, engine string, ops []collectives.Op) *sa
 		case engine == record.NCCLEngine && !isNCCLCollective(*r):
 		case !r.IsPlain():
 			s.skip(variantsSkipped)
+		case isRooted(t.Op) && !slices.ContainsFunc(ops, collectives.Op.Rooted):
+			s.skip(rootedSkipped)
 		default:
 			tables = append(tables, t)
 		}
@@ -58,7 +64,38 @@ func newSample(results []record.Result, engine string, ops []collectives.Op) *sa
 	}
 	s.selectCells()
 	s.selectResults()
+	if !sliceutil.All(ops, collectives.Op.Rooted) {
+		s.separateRooted()
+	}
 	return s
+}
+
+func isRooted(name string) bool {
+	op, err := collectives.ParseOp(name)
+	return err == nil && op.Rooted()
+}
+
+// separateRooted leaves the cells of rooted operations only in s.forRooted.
+func (s *sample) separateRooted() {
+	others := sliceutil.Filter(s.cells, func(c *scaling.Cell) bool { return !isRooted(c.Op) })
+	if len(others) < len(s.cells) {
+		s.forRooted, s.cells = new(*s), others
+		s.skip(rootedSkipped)
+	}
+}
+
+// MeasuredOps returns the default of q.Ops: all_reduce, unless q.Like has only other operations.
+func (q *Request) MeasuredOps() []collectives.Op {
+	engine, _ := q.engine() // Run reports the error
+	s := newSample(q.Like, engine, collectives.Ops())
+	isIn := func(tables []*scaling.Table, op collectives.Op) bool {
+		return slices.ContainsFunc(tables, func(t *scaling.Table) bool { return t.Op == op.String() })
+	}
+	ops := sliceutil.Filter(collectives.Ops(), func(op collectives.Op) bool { return isIn(s.tables, op) })
+	if len(ops) == 0 || isIn(slices.Concat(s.tables, s.others), collectives.AllReduce) {
+		return []collectives.Op{collectives.AllReduce}
+	}
+	return ops
 }
 
 func (s *sample) skip(why string) { s.skipped = textfmt.AppendUnique(s.skipped, why) }
@@ -74,7 +111,8 @@ func sortByPreference(tables []*scaling.Table, engine string, ops []collectives.
 		sound := sliceutil.Filter(t.Cells, func(c *scaling.Cell) bool { return c.Sound() != nil && c.Column.Nodes > 0 })
 		counts := sliceutil.Distinct(sliceutil.Map(sound, func(c *scaling.Cell) int { return c.Column.Nodes }))
 		first, opIndex := t.Cells[0], indexOfOp(ops, t)
-		for _, has := range []bool{len(sound) > 0, first.Engine == engine, opIndex >= 0, t.CrossesNodes(), t.Whole} {
+		servesAll := !isRooted(t.Op) || sliceutil.All(ops, collectives.Op.Rooted)
+		for _, has := range []bool{len(sound) > 0, servesAll, first.Engine == engine, opIndex >= 0, t.CrossesNodes(), t.Whole} {
 			merits[t] = append(merits[t], oneIf(has))
 		}
 		merits[t] = append(merits[t], len(counts), -opIndex, oneIf(!first.InPlace), slices.Max(append(counts, 0)), len(t.Sizes))
@@ -198,13 +236,13 @@ func (s *sample) setMeasured(series *Series, engine string) {
 		if cells == nil || p.Split != nil {
 			continue
 		}
-		c := cells[0].Cell
+		c := cells[0]
 		if engine == record.NativeEngine { // the best of its algorithms
 			c = slices.MinFunc(cells, func(a, b tableCell) int {
 				return cmp.Or(oneIf(b.Valid())-oneIf(a.Valid()), cmp.Compare(a.Stats.Median, b.Stats.Median))
-			}).Cell
+			})
 		}
-		if p.cell, p.modelled = c, p.Seconds; !c.Valid() {
+		if p.table, p.cell, p.modelled = c.table, c.Cell, p.Seconds; !c.Valid() {
 			continue
 		}
 		p.Seconds, p.Bytes, p.Extrapolated = c.Stats.Median, c.Bytes, nil

@@ -30,7 +30,7 @@ func loggedSeries(random *rand.Rand, name string, gbps float64, counts ...int) (
 func mustExtend(t *testing.T, results []record.Result) *Report {
 	t.Helper()
 	q := Request{
-		Like: results, LikeFiles: sliceutil.Map(results, func(r record.Result) string { return r.Run }), Extend: true, AsMeasured: true,
+		Like: results, LikeFiles: sliceutil.Map(results, func(r record.Result) string { return r.Run }), AsMeasured: true,
 		Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
 	}
 	r, err := q.Run(t.Context())

@@ -17,41 +17,32 @@ func (r *Report) writeSheet(w io.Writer) error {
 	if r.Step != nil {
 		lines[0] = append(lines[0], stepHeadings()...)
 	}
-	for design, d := range r.Designs {
+	for _, d := range r.Designs {
 		for _, s := range d.Series {
-			extended := cellsOf(ofEngine(r.sample.tables, d.Engine), &s)
-			others := cellsOf(ofEngine(r.sample.others, d.Engine), &s)
 			for _, p := range s.Predictions {
-				rows := []render.SheetRow{p.sheetRow()}
-				if p.Split == nil && design == 0 { // the second design was never built
-					rows = r.sheetRows(&p, extended[p.place()], others[p.place()])
-				}
-				for _, row := range rows {
-					row.Cluster = strings.TrimSuffix(d.Name+": "+row.Cluster, ": ")
-					row.Operation, row.Network = s.title(), d.network
-					lines = append(lines, slices.Concat(row.Cells(), r.stepCells(p, row)))
-				}
+				row := r.sheetRow(&p)
+				row.Cluster = strings.TrimSuffix(d.Name+": "+row.Cluster, ": ")
+				row.Operation, row.Network = s.title(), d.network
+				lines = append(lines, slices.Concat(row.Cells(), r.stepCells(p, row)))
 			}
 		}
 	}
 	return csv.NewWriter(w).WriteAll(lines)
 }
 
-// sheetRows returns the rows of a case: its cells in the extended tables or else its prediction, and its cells in other tables.
-func (r *Report) sheetRows(p *Prediction, extended, others []tableCell) (rows []render.SheetRow) {
+// sheetRow returns the row of a case: its measured cell, or else its prediction.
+func (r *Report) sheetRow(p *Prediction) render.SheetRow {
 	all := slices.Concat(r.sample.tables, r.sample.others)
-	if extended == nil {
-		rows = append(rows, p.sheetRow())
-		if len(r.Alternatives) > 0 {
-			rows[0].Cluster = r.sample.tables[0].DifferenceAmong(all)
-		}
+	if p.cell != nil {
+		row := render.NewSheetRow(p.table, p.cell)
+		row.Cluster, row.Place = p.table.DifferenceAmong(all), p.place()
+		return row
 	}
-	for _, c := range slices.Concat(extended, others) {
-		row := render.NewSheetRow(c.table, c.Cell)
-		row.Cluster, row.Place = c.table.DifferenceAmong(all), p.place()
-		rows = append(rows, row)
+	row := p.sheetRow()
+	if len(r.Alternatives) > 0 {
+		row.Cluster = r.sample.tables[0].DifferenceAmong(all)
 	}
-	return rows
+	return row
 }
 
 func (p *Prediction) sheetRow() render.SheetRow {

@@ -107,20 +107,15 @@ func TestSheetKeepsMeasurementsApart(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows, err := csv.NewReader(&b).ReadAll()
-	if err != nil || len(rows) != 5 {
+	if err != nil || len(rows) != 3 {
 		t.Fatalf("%q, %v", rows, err)
 	}
 	if first := strings.Join(rows[1], ","); !strings.Contains(first, "CTAS=16,") || !strings.Contains(first, ",predicted") {
 		t.Errorf("%s: want a prediction for 2 nodes from CTAS=16", first)
 	}
-	for i, want := range []struct {
-		setting, ms string
-		basis       render.SheetBasis
-	}{{"CTAS=8", "20.00", render.BasisDisagreeing}, {"CTAS=16", "15.00", render.BasisMeasured}, {"CTAS=8", "", render.BasisWrong}} {
-		cell := func(heading string) string { return rows[2+i][slices.Index(rows[0], heading)] }
-		if !strings.HasSuffix(cell("cluster"), want.setting) || cell("time_ms") != want.ms || cell("basis") != string(want.basis) {
-			t.Errorf("%q, want %s, %q ms and %s", rows[2+i], want.setting, want.ms, want.basis)
-		}
+	cell := func(heading string) string { return rows[2][slices.Index(rows[0], heading)] }
+	if !strings.HasSuffix(cell("cluster"), "CTAS=16") || cell("time_ms") != "15.00" || cell("basis") != string(render.BasisMeasured) {
+		t.Errorf("%q, want CTAS=16 and a measured time of 15 ms", rows[2])
 	}
 	if !strings.Contains(strings.Join(r.Warnings, "\n"), "NCCL_MAX_CTAS=16") {
 		t.Errorf("no warning names the extended table: %q", r.Warnings)

@@ -97,6 +97,9 @@ func (c *Cluster) newPrediction(op collectives.Op, asked int64, nodes int, g ncc
 // layOut forms the groups for each number of nodes, and states how the jobs lie on the cluster.
 func (d *Design) layOut(rule record.SplitRule, counts []int) {
 	m, system := d.machine, d.machine.NCCLSystem()
+	if d.rooted != nil {
+		d.rooted.layOut(rule, counts)
+	}
 	d.groupings = map[int]grouping{}
 	for _, nodes := range counts {
 		if m.hasPartialRacks(nodes) {

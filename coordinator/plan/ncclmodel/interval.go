@@ -133,6 +133,11 @@ func (s *System) interval(p *parameters, errs *errorModel, op collectives.Op, by
 		t := other.estimate(p, op, bytes, nodes).Seconds
 		fast, slow = min(fast, t), max(slow, t)
 	}
+	if op.Rooted() { // queued iterations overlap, which hides the hops: in ABCI's logs, 5 µs on 2 to 32 nodes
+		overlapped := *s
+		overlapped.Links.NVLinkLatency, overlapped.Links.NICLatency = 0, 0
+		fast = min(fast, overlapped.estimate(p, op, bytes, nodes).Seconds)
+	}
 	if s.GPU == PCIe && s.Path == ThroughHost && !s.HostMeasured {
 		good, poor := *p, *p
 		good.hostRate, poor.hostRate = p.hostRate*hostSpread, p.hostRate/hostSpread
