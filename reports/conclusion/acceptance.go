@@ -47,7 +47,7 @@ func (a *Acceptance) Conclusion() Conclusion {
 func (a *Acceptance) Verdicts() []record.Finding {
 	c := a.Conclusion()
 	out := []record.Finding{{
-		ID: findingid.Acceptance, Verdict: a.Verdict, Node: "all nodes", Subject: "the set may go into service",
+		ID: findingid.Acceptance, Verdict: a.Verdict, Subject: "the set may go into service",
 		Got: c.Nodes, Remedy: c.Next,
 	}}
 	for _, n := range a.Nodes {

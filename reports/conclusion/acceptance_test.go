@@ -28,7 +28,7 @@ func TestVerdictsOfTheSetAndOfEachNode(t *testing.T) {
 		got[i].Subject = ""
 	}
 	want := []record.Finding{
-		{ID: findingid.Acceptance, Verdict: record.Fail, Node: "all nodes", Got: "summary", Remedy: "step"},
+		{ID: findingid.Acceptance, Verdict: record.Fail, Got: "summary", Remedy: "step"},
 		{ID: findingid.Acceptance, Verdict: record.Warn, Node: "a", Got: "warn", Want: "pass"},
 		{ID: findingid.Acceptance, Verdict: record.Unknown, Node: "b", Got: "unknown", Want: "pass"},
 	}

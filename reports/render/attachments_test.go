@@ -202,8 +202,8 @@ func TestWriteFindings(t *testing.T) {
 		t.Errorf("json: %v, %+v", err, j)
 	}
 	var x junitSuites
-	if err := xml.Unmarshal([]byte(out["junit"]), &x); err != nil || x.Tests != 5 || x.Failures != 1 ||
-		len(x.Suites) != 2 || x.Suites[0].Skipped+x.Suites[1].Skipped != 2 || x.Suites[0].Failures != 1 {
+	if err := xml.Unmarshal([]byte(out["junit"]), &x); err != nil || x.Tests != 5+2 || x.Failures != 2 ||
+		len(x.Suites) != 1+2 || x.Suites[0].Skipped != 2 || x.Suites[0].Failures != 1 || x.Suites[1].Failures != 1 {
 		t.Errorf("junit: %v, %+v", err, x)
 	}
 	if top, _, _ := strings.Cut(out["junit"], "<testsuite "); strings.Contains(top, "skipped") {

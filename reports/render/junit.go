@@ -2,7 +2,6 @@ package render
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -47,8 +45,6 @@ type (
 		Error   *junitMsg `xml:"error"`
 		Skipped *junitMsg `xml:"skipped"`
 		Out     string    `xml:"system-out,omitempty"`
-
-		origin string // what tells it from cases of the same class and name; it is the same in every run
 	}
 	junitMsg struct {
 		Type    string `xml:"type,attr,omitempty"`
@@ -78,34 +74,27 @@ func (s *junitSuites) write(w io.Writer) error {
 	return err
 }
 
-// separateRepeats renames the cases that share a class and a name, because readers drop the repeats. It adds their origin, and a
-// number if that is not enough. CI servers follow a case by its name, so no name has the id of a run.
+// separateRepeats numbers the later cases with the same class and name, because readers drop the repeats. CI servers follow a case by
+// its name, so the first one keeps it, and no name has the id of a run or depends on an outcome.
 func (s *junitSuites) separateRepeats() {
 	type id struct{ class, name string }
-	var cases []*junitCase
-	uses := map[id]int{}
+	uses, isTaken := map[id]int{}, map[id]bool{}
 	for _, suite := range s.Suites {
-		for i := range suite.Cases {
-			c := &suite.Cases[i]
-			cases = append(cases, c)
-			uses[id{c.Class, c.Name}]++
+		for _, c := range suite.Cases {
+			isTaken[id{c.Class, c.Name}] = true
 		}
 	}
-	numbers, isTaken := map[id]int{}, map[id]bool{}
-	for unique, n := range uses {
-		isTaken[unique] = n == 1
-	}
-	for _, c := range sliceutil.Filter(cases, func(c *junitCase) bool { return uses[id{c.Class, c.Name}] > 1 }) {
-		numbered := "%s (%d)"
-		if c.origin != "" {
-			c.Name, numbered = c.Name+" ("+c.origin+")", "%s %d"
+	for _, suite := range s.Suites {
+		for _, c := range sliceutil.Pointers(suite.Cases) {
+			first := id{c.Class, c.Name}
+			if uses[first]++; uses[first] == 1 {
+				continue
+			}
+			for n := uses[first]; isTaken[id{c.Class, c.Name}]; n++ {
+				c.Name = fmt.Sprintf("%s (%d)", first.name, n)
+			}
+			isTaken[id{c.Class, c.Name}] = true
 		}
-		base := id{c.Class, c.Name}
-		for isTaken[id{c.Class, c.Name}] {
-			numbers[base]++
-			c.Name = fmt.Sprintf(numbered, base.name, numbers[base]+1)
-		}
-		isTaken[id{c.Class, c.Name}] = true
 	}
 }
 
@@ -121,9 +110,12 @@ func (s *junitSuites) add(suites ...junitSuite) {
 	}
 }
 
-// junitRun returns a suite with a case for each measurement of a run.
-func junitRun(run []record.Result) junitSuite {
-	suite := junitSuite{Name: "busbw " + textfmt.Sanitize(run[0].Run, 80)}
+// junitRun returns a suite with a case for each measurement of a run. index is its place among the runs of a report.
+func junitRun(index int, run []record.Result) junitSuite {
+	suite := junitSuite{Name: "busbw results"}
+	if index > 0 {
+		suite.Name += fmt.Sprint(" ", index+1)
+	}
 	if t := run[0].Time; !t.IsZero() {
 		suite.Time = t.UTC().Format(time.RFC3339)
 	}
@@ -134,15 +126,15 @@ func junitRun(run []record.Result) junitSuite {
 	for _, m := range sliceutil.Pointers(record.Measurements(run)) {
 		c := junitCaseOf(m)
 		if m.Scope == record.DeviceScope && len(m.Hosts) == 1 {
-			c.origin = junitOrigin(m.Hosts[0], m.Config[record.DeviceName], hasSeveralNodes)
+			c.Name = textfmt.Words(c.Name, junitDevice(m.Hosts[0], m.Config[record.DeviceName], hasSeveralNodes))
 		}
 		suite.Cases = append(suite.Cases, c)
 	}
 	return suite
 }
 
-// junitOrigin names a device, and its node only among several: a single one has a new name in each container.
-func junitOrigin(node, device string, hasSeveralNodes bool) string {
+// junitDevice names a device, and its node only among several: a single one has a new name in each container.
+func junitDevice(node, device string, hasSeveralNodes bool) string {
 	if !hasSeveralNodes {
 		node = ""
 	}
@@ -196,65 +188,15 @@ func junitCaseOf(m *record.Measurement) junitCase {
 	return c
 }
 
-// writeFindingsJUnit writes a test case for each finding. Fail is a <failure>, and Unknown and NA are <skipped>.
-// Warn passes, with its text in <system-out>.
-func writeFindingsJUnit(w io.Writer, fs []record.Finding) error {
-	suites := junitFindings(fs)
-	return suites.write(w)
-}
-
-func junitFindings(fs []record.Finding) junitSuites {
-	all := junitSuites{Name: "busbw check"}
-	isOfNode := func(f record.Finding) bool { return f.Node != "" }
-	nodeOf := func(f record.Finding) string { return cmp.Or(f.Node, "this node") }
-	hasSeveralNodes := len(sliceutil.Distinct(sliceutil.Map(sliceutil.Filter(fs, isOfNode), nodeOf))) > 1
-	for _, own := range sliceutil.GroupBy(fs, nodeOf) {
-		suite := junitSuite{Name: textfmt.Printable(nodeOf(own[0])), Cases: sliceutil.Map(own, junitFinding)}
-		for i, f := range own {
-			suite.Cases[i].origin = junitOrigin(f.Node, f.Device.String(), hasSeveralNodes)
-			if f.ID == findingid.HostName && !hasSeveralNodes {
-				suite.Cases[i].Name = "host name" // its subject has the name itself
-			}
-		}
-		all.add(suite)
-	}
-	return all
-}
-
-func junitFinding(f record.Finding) junitCase {
-	c := junitCase{Class: textfmt.Printable(f.ID), Name: textfmt.Printable(f.Subject)}
-	text := fmt.Sprintf("found: %s\nexpected: %s\n", textfmt.Printable(f.Got), textfmt.Printable(f.Want))
-	for _, e := range f.Evidence {
-		text += fmt.Sprintf("evidence: %s: %s\n", textfmt.Printable(e.From), textfmt.Printable(e.Value))
-	}
-	if f.Remedy != "" {
-		text += "fix: " + textfmt.Printable(f.Remedy) + "\n"
-	}
-	switch {
-	case f.Verdict == record.Fail:
-		c.Failure = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
-	case f.Verdict == record.Unknown && f.ID == findingid.Acceptance: // what is not verified is not accepted
-		c.Error = &junitMsg{Message: textfmt.Printable(f.Got), Text: text}
-	case f.Verdict == record.Unknown, f.Verdict == record.NA:
-		c.Skipped = &junitMsg{Message: string(f.Verdict) + ": " + textfmt.Printable(f.Got)}
-	case f.Verdict == record.Warn:
-		c.Out = "warning\n" + text
-	}
-	return c
-}
-
 // junitReport returns the test cases of results and attachments. If the command did not succeed, at least one of them
 // has a failure or an error.
 func junitReport(results []record.Result, a *conclusion.Attachments) junitSuites {
-	all := junitSuites{Name: "busbw report"}
-	if !a.Empty() {
-		all = junitFindings(acceptanceFindings(a))
-	}
+	all := junitFindings(append(acceptanceFindings(a), a.Findings...))
 	said := a.Said
-	if a.Final != nil && !a.Final.OK() {
+	if a.Final != nil && (said == nil || !a.Final.OK()) {
 		said = a.Final
 	}
-	if a.Final == nil && said == nil {
+	if said == nil {
 		if c := conclusion.FromResults(results); c.Found { // no result's own test case shows a missed minimum
 			said = &c
 		}
@@ -267,8 +209,9 @@ func junitReport(results []record.Result, a *conclusion.Attachments) junitSuites
 		skipped := &junitMsg{Message: textfmt.Printable(a.Final.Unjudged)}
 		all.add(junitSuite{Name: "busbw coverage", Cases: []junitCase{{Class: "busbw", Name: conclusion.UnjudgedLabel, Skipped: skipped}}})
 	}
-	all.add(junitFindings(a.Findings).Suites...)
-	all.add(sliceutil.Map(splitRuns(results), junitRun)...)
+	for i, run := range splitRuns(results) {
+		all.add(junitRun(i, run))
+	}
 	return all
 }
 

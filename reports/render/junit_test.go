@@ -1,10 +1,12 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"busbw/reports/conclusion"
@@ -13,33 +15,86 @@ import (
 	"busbw/reports/recordtest"
 )
 
+// junitNames returns the names of a report, its suites and its cases, in sorted order.
+func junitNames(t *testing.T, suites junitSuites) []string {
+	t.Helper()
+	if err := suites.write(io.Discard); err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, suite := range suites.Suites {
+		for _, c := range suite.Cases {
+			names = append(names, suites.Name+"/"+suite.Name+"/"+c.Class+"/"+c.Name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 func TestJUnitCasesAreUnique(t *testing.T) {
 	for seed := range uint64(50) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		findings, uses := make([]record.Finding, 1+random.IntN(30)), map[[2]string]int{}
-		for i := range findings {
-			subjects := []string{"port", "port (n0)", "port (n0) 2", "link"}
-			f := record.Finding{ID: fmt.Sprint("id", random.IntN(3)), Node: fmt.Sprint("n", random.IntN(2))}
-			f.Subject = subjects[random.IntN(len(subjects))]
-			findings[i] = f
-			uses[[2]string{f.ID, f.Subject}]++
+		cases := make([]junitCase, 1+random.IntN(30))
+		for i := range cases {
+			cases[i].Name = []string{"port", "port (2)", "port (2) (2)", "link"}[random.IntN(4)]
 		}
-		suites, got := junitFindings(findings), map[[2]string]bool{}
-		if err := suites.write(io.Discard); err != nil {
-			t.Fatal(err)
+		before := slices.Clone(cases)
+		if names := junitNames(t, junitSuites{Suites: []junitSuite{{Cases: cases}}}); len(slices.Compact(names)) != len(cases) {
+			t.Errorf("seed %d: %q for %d cases", seed, names, len(cases))
 		}
-		for _, suite := range suites.Suites {
-			for _, c := range suite.Cases {
-				got[[2]string{c.Class, c.Name}] = true
+		for i, c := range before {
+			if isFirst := slices.Index(before, c) == i; isFirst && cases[i] != c {
+				t.Errorf("seed %d: the first %q is renamed to %q", seed, c.Name, cases[i].Name)
 			}
 		}
-		if len(got) != len(findings) {
-			t.Errorf("seed %d: %d names for %d cases", seed, len(got), len(findings))
-		}
-		for id, n := range uses {
-			if n == 1 && !got[id] {
-				t.Errorf("seed %d: %q was unique, and is renamed", seed, id)
+	}
+}
+
+// A failure has another subject and device than the pass, may be one of several, and may name a node where the pass named none.
+func TestJUnitNamesDoNotDependOnTheOutcome(t *testing.T) {
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var passed []record.Finding
+		nodes := 1 + random.IntN(4)
+		for n := range nodes {
+			for _, id := range []string{findingid.Pairs, findingid.PCIeLink, findingid.GPUXid} {
+				passed = append(passed, record.Finding{ID: id, Node: fmt.Sprint("n", n), Subject: "all", Verdict: record.Pass})
 			}
+		}
+		passed = append(passed, record.Finding{ID: findingid.NodesEqual, Subject: "driver", Verdict: record.Pass})
+		at := random.IntN(len(passed))
+		fault := passed[at]
+		fault.Verdict, fault.Subject, fault.Device = record.Fail, "the part", record.PortDevice("mlx5_3")
+		fault.Node = cmp.Or(fault.Node, "n0")
+		if fault.ID == findingid.GPUXid {
+			fault.ID = findingid.KernelMCE
+		}
+		failed := slices.Replace(slices.Clone(passed), at, at+1, slices.Repeat([]record.Finding{fault}, 1+random.IntN(3))...)
+		good, bad := junitFindings(passed), junitFindings(failed)
+		if want, got := junitNames(t, good), junitNames(t, bad); !slices.Equal(got, want) || good.Failures != 0 || bad.Failures != 2 {
+			t.Errorf("seed %d: %d failures in %q; expected the check and the node among %q", seed, bad.Failures, got, want)
+		}
+	}
+}
+
+func TestOutcomeOfAJUnitCase(t *testing.T) {
+	check := func(v record.Verdict) record.Finding { return record.Finding{ID: findingid.Pairs, Verdict: v} }
+	accepted := func(v record.Verdict) record.Finding { return record.Finding{ID: findingid.Acceptance, Verdict: v} }
+	for _, c := range []struct {
+		findings                 []record.Finding
+		failure, broken, skipped bool
+	}{
+		{findings: []record.Finding{check(record.NA), check(record.Pass), check(record.Warn)}},
+		{findings: []record.Finding{check(record.NA)}, skipped: true},
+		{findings: []record.Finding{check(record.Pass), check(record.Unknown)}, skipped: true},
+		{findings: []record.Finding{check(record.Unknown), check(record.Fail)}, failure: true},
+		{findings: []record.Finding{check(record.Unknown), accepted(record.Pass)}},
+		{findings: []record.Finding{check(record.Unknown), accepted(record.Unknown)}, broken: true},
+		{findings: []record.Finding{accepted(record.Pass), check(record.Fail)}, failure: true},
+	} {
+		got := junitVerdict("node", "a", c.findings)
+		if (got.Failure != nil) != c.failure || (got.Error != nil) != c.broken || (got.Skipped != nil) != c.skipped {
+			t.Errorf("%+v: %+v", c, got)
 		}
 	}
 }
@@ -65,7 +120,7 @@ func TestJUnitNamesAreTheSameInEveryRun(t *testing.T) {
 		}
 		for _, suite := range suites.Suites {
 			for _, c := range suite.Cases {
-				names = append(names, c.Class+": "+c.Name)
+				names = append(names, strings.TrimPrefix(suite.Name, night)+": "+c.Class+": "+c.Name)
 			}
 		}
 		return names
