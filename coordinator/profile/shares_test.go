@@ -93,7 +93,9 @@ func TestReleasedLimits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p := mustParse(t, shown); !reflect.DeepEqual(p, builtin(t, old.Name)) || bytes.Count(shown, []byte(" unit: ")) != len(want) {
+		copied := mustParse(t, shown)
+		copied.Selector = old.Name // no file states it
+		if !reflect.DeepEqual(copied, builtin(t, old.Name)) || bytes.Count(shown, []byte(" unit: ")) != len(want) {
 			t.Errorf("%s: the shown file is another profile, or incomplete:\n%s", old.Name, shown)
 		}
 		p := builtin(t, old.Name).For(Found{})
