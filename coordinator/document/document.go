@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"reflect"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -47,14 +46,10 @@ func Decode(text []byte, into any) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := checkLimits(text); err != nil {
+	documents, err := parse(text, false)
+	if err != nil {
 		return err
 	}
-	file, err := parser.Parse(tokenize(text), 0)
-	if err != nil {
-		return errors.New(formatError(err, text))
-	}
-	documents := slices.DeleteFunc(file.Docs, func(d *ast.DocumentNode) bool { return d.Body == nil || d.Body.Type() == ast.DirectiveType })
 	if len(documents) == 0 {
 		return ErrEmpty
 	}
@@ -62,16 +57,36 @@ func Decode(text []byte, into any) (err error) {
 		return errors.New("it holds more than one document")
 	}
 	var all any
-	if err := yaml.NodeToValue(documents[0].Body, &all, yaml.Strict()); err != nil {
+	if err := yaml.NodeToValue(documents[0], &all, yaml.Strict()); err != nil {
 		return errors.New(formatError(err, text))
 	}
 	if err := checkType("", reflect.TypeOf(into), all); err != nil {
 		return err
 	}
-	if err := yaml.NodeToValue(documents[0].Body, into, yaml.Strict()); err != nil {
+	if err := yaml.NodeToValue(documents[0], into, yaml.Strict()); err != nil {
 		return errors.New(formatError(err, text))
 	}
 	return nil
+}
+
+// Parse returns the syntax trees of another program's documents, such as Kubernetes manifests. They may have aliases,
+// so the caller must bound its work.
+func Parse(text []byte) ([]ast.Node, error) { return parse(text, true) }
+
+func parse(text []byte, allowAliases bool) (documents []ast.Node, err error) {
+	if err := checkLimits(text, allowAliases); err != nil {
+		return nil, err
+	}
+	file, err := parser.Parse(tokenize(text), 0)
+	if err != nil {
+		return nil, errors.New(formatError(err, text))
+	}
+	for _, d := range file.Docs {
+		if d.Body != nil && d.Body.Type() != ast.DirectiveType {
+			documents = append(documents, d.Body)
+		}
+	}
+	return documents, nil
 }
 
 // tokenize returns the tokens of a text. A number becomes text unless it has its shortest decimal form, because the

@@ -39,7 +39,7 @@ type nesting struct {
 }
 
 // checkLimits refuses a document before the parser sees it.
-func checkLimits(text []byte) error {
+func checkLimits(text []byte, allowAliases bool) error {
 	var n nesting
 	var node, last *token.Token // the first and the last token of the latest scalar, with its tag and anchor
 	properties := 0
@@ -49,7 +49,9 @@ func checkLimits(text []byte) error {
 		case token.CommentType:
 			continue
 		case token.AliasType:
-			err = ErrAlias
+			if !allowAliases {
+				err = ErrAlias
+			}
 		case token.SequenceStartType, token.MappingStartType:
 			n.push(level{kind: t.Type})
 		case token.CollectEntryType:

@@ -40,13 +40,13 @@ func TestLimitsAreExact(t *testing.T) {
 		{"key length", "k", ": 1", "", maxKeyBytes},
 	} {
 		for n, want := range map[int]error{c.limit: nil, c.limit + 1: ErrLimit} {
-			if err := checkLimits([]byte(repeat(c.open, n) + c.middle + repeat(c.end, n))); !errors.Is(err, want) {
+			if err := checkLimits([]byte(repeat(c.open, n)+c.middle+repeat(c.end, n)), false); !errors.Is(err, want) {
 				t.Errorf("%s, %d times: %v; expected %v", c.name, n, err, want)
 			}
 		}
 	}
 	for _, flat := range []string{repeat("- {a: 1, b: [2]}\n", 1000), repeat("- a: 1\n  b:\n  - 2\n", 1000), "a: '" + repeat("[", 99) + "'"} {
-		if err := checkLimits([]byte(flat)); err != nil {
+		if err := checkLimits([]byte(flat), false); err != nil {
 			t.Errorf("%.30q: %v", flat, err)
 		}
 	}

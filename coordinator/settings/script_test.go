@@ -9,31 +9,80 @@ import (
 // In these texts, @ stands for NCCL_.
 func TestScripts(t *testing.T) {
 	for text, want := range map[string]string{
-		"export @A=1\nmpirun -x @B=2 \\\n a\nmpirun -x @C=3 b":                            "j:2 map[@A:1 @B:2] j:4 map[@A:1 @C:3]",
-		"- mpirun\n- -x\n- @A=1\n- -x\n- @B\nenv:\n- name: @B\n  value: '2'":              "j map[@A:1 @B:2]",
-		"- mpirun\n- -x\n- @A=1\n---\nargs: [\"mpirun\", \"-x\", \"@B=2,3\"]":             "j:1 map[@A:1] j:5 map[@B:2,3]",
-		"export @A=1\nsrun hostname\nexport @B=2\nsrun a\nsrun b":                         "j map[@A:1 @B:2]",
-		"export @A=1\nsrun a_perf\nunset @A; export @B=2\nsrun a_perf":                    "j:2 map[@A:1] j:4 map[@B:2]",
+		// lists and commands
+		"@A=1\n@B=^x,y\n@C==mlx5_0:1":                                                "j map[@A:1 @B:^x,y @C:=mlx5_0:1]",
+		"@ALGO=allreduce:tree;broadcast:ring":                                        "j map[@ALGO:allreduce:tree;broadcast:ring]",
+		"-x @A=1\n-x @B=2":                                                           "j map[@A:1 @B:2]",
+		"setenv @A 1":                                                                "j map[@A:1]",
+		"export @A=1\nexport @A=2":                                                   "j map[@A:2]",
+		"$ mpirun -genv @A 1 -genv @B=2 a":                                           "j map[@A:1 @B:2]",
+		"export @A=1\nmpirun -x @B=2 \\\n a\nmpirun -x @C=3 b":                       "j:2 map[@A:1 @B:2] j:4 map[@A:1 @C:3]",
+		"export @A=1 @B=2\nsrun --export=@A,@C=3 a":                                  "j map[@A:1 @C:3]",
+		"export @A=1 @B=2\nsrun env -u @A @C=3 a":                                    "j map[@B:2 @C:3]",
+		"export @A=1 @B=2\ndocker run -e @A --env=@C=3 a":                            "j map[@A:1 @C:3]",
+		"#!/bin/sh\n#SBATCH --export=ALL,@A=1\na\n#SBATCH --export=ALL,@B=1\nsrun a": "j map[@A:1]",
+		// which command is the job
+		"export @A=1\nsrun hostname\nexport @B=2\nsrun a\nsrun b":      "j map[@A:1 @B:2]",
+		"export @A=1\nsrun a_perf\nunset @A; export @B=2\nsrun a_perf": "j:2 map[@A:1] j:4 map[@B:2]",
+		"export @A=1\nsrun a\nexport @A=2 @B=2\npython plot.py":        "j map[@A:1]",
+		"export @A=1\ntrain\nunset @A":                                 "j map[@A:1]",
+		"for a in 1 2; do\n@A=$a srun a\ndone":                         "j:2 map[@A:1] j:2.2 map[@A:2]",
+		"if a; then export @A=1; srun a\nelse export @A=2; srun a; fi": "j:1 map[@A:1] j:2 map[@A:2]",
+		// values
 		"dev=ib\nexport @A=${dev}0 @B=\"${@B:-4}\" @HOME=$PWD\necho @C=1\nmpirun -x @A a": "j map[@A:ib0 @B:4]",
-		"opts=\"-x @A=1 -x @B=2\"\nsrun bash -c 'export @C=3; a'":                         "j map[@A:1 @B:2 @C:3]",
 		"#!/bin/sh\n@A=$(a)\n@B=2\nexport @B\necho $@A $@B":                               "j map[@B:2]",
-		"export @A=$((3 * 1024))\n@B: null":                                               "j map[@A:3072]",
-		"os.environ['@A'] = \"x,y\"\nos.environ.setdefault('@B', '2')":                    "j map[@A:x,y @B:2]",
-		"def f():\n  os.environ['@A']='1'\n  os.environ['@DEBUG']=level":                  "j map[@A:1]",
-		"if a:\n  os.environ['@A']='1'\nelse:\n  os.environ['@A']='2'":                    "line 4: @A depends on a condition",
-		"os.environ['@A'] = str(n)":                                                       "line 1: @A is computed",
-		"export @A=$((3<<10))":                                                            "j map[@A:3072]",
-		"- value: x\n  name: @A\n- value: y\n  name: @B":                                  "j map[@A:x @B:y]",
-		"[ -d /a ] && export @A=1 || export @A=2":                                         "line 1: @A depends on a condition",
-		"export @A=1\nexport @A=2":                                                        "j map[@A:2]",
-		"@ALGO=allreduce:tree;broadcast:ring":                                             "j map[@ALGO:allreduce:tree;broadcast:ring]",
-		"if a; then export @A=1; else export @B=1; fi":                                    "line 1: @A depends on a condition",
-		"export @A=/opt/$(arch)/a.xml":                                                    "line 1: @A is /opt/$(arch)/a.xml: a shell",
+		"export @A=$((3<<10)) @B=$((${X:-2} * 4)) @C=${1:-c}":                             "j map[@A:3072 @B:8 @C:c]",
+		"export @A=1\n[ -d /a ] || exit 1\nsource a; module load b\nsrun a":               "j map[@A:1]",
+		"if a; then export @A=1; else export @A=1; fi":                                    "j map[@A:1]",
+		"export @A=1\nlog \"using @A=2\"\nsrun a":                                         "j map[@A:1]",
+		"export @A=${SLURM_NNODES:-1}":                                                    "line 1: @A depends on $SLURM_NNODES",
+		"export @A=1\ncommand -v mpirun\nexport @A=2\ncommand mpirun a":                   "j map[@A:2]",
+		"o=(-x @A=1); o+=(-x '@B=a b')\nmpirun \"${o[@]}\" a":                             "j map[@A:1 @B:a b]",
+		// nested scripts
+		"opts=\"-x @A=1 -x @B=2\"\nsrun bash -c 'export @C=3; a'":                "j map[@C:3]",
+		"export @A=1\nsrun singularity exec a.sif bash -lc \"@B=2 a $X\"":        "j map[@A:1 @B:2]",
+		"a=1\nsbatch <<EOF\n#!/bin/bash\nb=2\nexport @A=$a @B=\\$b\nsrun a\nEOF": "j map[@A:1 @B:2]",
+		"cat <<'EOF' | sbatch\nb=2\nexport @A=$b\nsrun a\nEOF":                   "j map[@A:2]",
+		"id=$(sbatch --wrap '@A=1 srun a')":                                      "j map[@A:1]",
+		"cat >j.sh <<EOF\nexport @A=1\nsrun a\nEOF\nsbatch j.sh":                 "j map[@A:1]",
+		"cat >j.sh <<EOF\nexport @A=1\nEOF\n@B=2 srun a":                         "j map[@B:2]",
+		"export @B=1\nssh n1 'export @A=1; a'":                                   "j map[@A:1]",
+		"echo @A=1 | sudo tee -a /etc/nccl.conf\nsrun a":                         "j map[@A:1]",
+		// undecided
+		"export @A=/opt/$(arch)/a.xml":                 "line 1: @A depends on $(arch) in line 1",
+		"a=$X\nexport @A=${a%.*}\nsrun a":              "line 2: @A depends on $X in line 1",
+		"export @A=$((X + 1))":                         "line 1: @A depends on $X",
+		"export @A=$1":                                 "line 1: @A depends on $1",
+		"a=$(b)\nexport @A=${a:-2}":                    "line 2: @A depends on $(b) in line 1",
+		"\nsbatch <<EOF\n\nexport @A=\\$X\nEOF":        "line 4: @A depends on $X in line 4",
+		"\nsrun bash -c '\nexport @A=$X\na'":           "line 3: @A depends on $X in line 3",
+		"[ -d /a ] && export @A=1 || export @A=2":      "line 1: @A depends on a condition",
+		"[ -n \"$X\" ] && export @A=1":                 "line 1: @A depends on a condition",
+		"export @A=1\nif a; then unset @A; fi":         "line 2: @A depends on a condition",
+		"if a; then o='-x @A=1'; fi\nmpirun $o a":      "line 2: @A depends on a condition",
+		"for a in $(b); do @A=$a srun a; done":         "line 1: @A depends on $(b)",
+		"a=1; while b; do @A=$a srun a; a=2; done":     "line 1: @A depends on a condition",
+		"read a; export @A=$a":                         "line 1: @A depends on read",
+		"srun --export=ALL,@A=mlx5_0,mlx5_1 a":         "line 1: @A depends on a comma",
+		"mpirun --mca mca_base_env_list '@A=1;@B=2' a": "line 1: @A depends on @A=1;@B=2",
+		"export @A=1\necho it's":                       "line 2: not a valid shell script",
+		"f() { f; }; f":                                "line 1: the script is too long",
+		"import os\nos.environ['@A'] = '1'":            "line 2: busbw does not read Python",
+		// YAML
+		"- mpirun\n- -x\n- @A=1\n---\nargs: [\"mpirun\", \"-x\", \"@B=2,3\"]":         "j:1 map[@A:1] j:5 map[@B:2,3]",
+		"command: [mpirun]\nargs: [-x, @A=1, -x, @B]\nenv:\n- name: @B\n  value: 064": "j map[@A:1 @B:064]",
+		"a:\n  env: &e\n  - value: x\n    name: @A\nb:\n  env: *e\n  command: [sshd]": "j map[@A:x]",
+		"command: [sh, -c]\nargs:\n- |\n  false && export @A=1\n  mpirun -x @B=$X a":  "line 5: @B depends on $X in line 5",
+		"env:\n- {name: X, value: '2'}\ncommand: [mpirun, -x, @A=$(X), a]":            "j map[@A:2]",
+		"@A: 1\n@B: null":                                        "j map[@A:1]",
+		"env:\n- name: @A\n  valueFrom: {a: b}":                  "line 2: @A has no value",
+		"env:\n- name: @A\n  value: {{ .Values.a }}":             "line 2: @A depends on {{ .Values.a }}",
+		"env:\n{{- if .a }}\n- {name: @A, value: x}\n{{- end }}": "line 2: this is a template",
 	} {
 		var m Matrix
 		got := ""
-		if err := m.AddFile(Variant{Name: "j"}, "f", []byte(strings.ReplaceAll(text, "@", "NCCL_")), emptyEnv); err != nil {
-			got = err.Error()
+		if err := m.AddFile(Variant{Name: "j"}, "f", []byte(strings.NewReplacer("[@]", "[@]", "@", "NCCL_").Replace(text)), emptyEnv); err != nil {
+			got, m.Named = err.Error(), nil
 		}
 		for _, v := range m.Named {
 			got += fmt.Sprint(v.Name, " ", v.Env, " ")
@@ -53,24 +102,22 @@ func firstVariant(text []byte, lookup func(string) (string, bool)) (env map[stri
 	return m.Named[0].Env, m.notes, nil
 }
 
-func TestConditionsAreNoted(t *testing.T) {
-	for _, text := range []string{"[ -n \"$X\" ] && export NCCL_A=1",
-		"test -d /a || export NCCL_A=1", "export NCCL_A=1\nif a; then unset NCCL_A; fi"} {
-		if env, notes, err := firstVariant([]byte(text), emptyEnv); env["NCCL_A"] != "1" ||
-			!strings.Contains(fmt.Sprint(notes), "condition") {
-			t.Errorf("%q: %v, %q, %v", text, env, notes, err)
-		}
+func TestUnsetRemovesAnInheritedSetting(t *testing.T) {
+	env, _, err := firstVariant([]byte("unset NCCL_A NCCL_B\nsrun a"), func(name string) (string, bool) { return "1", name == "NCCL_A" })
+	if got := fmt.Sprint(env); got != "map[NCCL_A:]" {
+		t.Errorf("%s, %v", got, err)
 	}
 }
 
 func TestUnreadSettingsAreNoted(t *testing.T) {
 	for text, want := range map[string]string{
-		"{{- range $k, $v := .Values.env }}":                           "other files",
-		"envFrom:":                                                     "other files",
-		"source ./nccl-env.sh":                                         "other files",
-		"export FI_PROVIDER=efa":                                       "only with --engine nccl",
-		"export LD_PRELOAD=/opt/libnccl.so.2":                          "--library",
-		"export LD_LIBRARY_PATH=/soft/aws-ofi-nccl/lib":                "--env LD_LIBRARY_PATH=",
+		"module load nccl":                              "other files",
+		"#!/bin/bash\nNCCL_A=1\nsrun a":                 "line 2: NCCL_A is ignored",
+		"envFrom:":                                      "other files",
+		"source ./nccl-env.sh":                          "other files",
+		"export FI_PROVIDER=efa":                        "only with --engine nccl",
+		"export LD_PRELOAD=/opt/libnccl.so.2":           "--library",
+		"export LD_LIBRARY_PATH=/soft/aws-ofi-nccl/lib": "--env LD_LIBRARY_PATH=",
 		"export LD_LIBRARY_PATH=/a\nexport LD_LIBRARY_PATH=/libfabric": "--env LD_LIBRARY_PATH=",
 		"export LD_PRELOAD=/opt/libnccl-net.so":                        "--env LD_LIBRARY_PATH=",
 	} {
@@ -83,8 +130,8 @@ func TestUnreadSettingsAreNoted(t *testing.T) {
 
 func TestScriptsKeepTheConnections(t *testing.T) {
 	for _, text := range []string{
-		"export @=32\nsrun a", "mpirun -x @=32 a", "@=32 torchrun a", "srun bash -c 'export @=32; a'", "os.environ['@'] = '32'",
-		"[ -d /a ] && export @=32", "env:\n- name: @\n  value: '32'", "@: 32", "export @=${@:-32}",
+		"export @=32\nsrun a", "mpirun -x @=32 a", "@=32 torchrun a", "srun bash -c 'export @=32; a'",
+		"env:\n- name: @\n  value: '32'", "@: 32", "export @=${@:-32}",
 	} {
 		for engine, want := range map[string]string{"nccl": "32", "native": ""} {
 			m := Matrix{Engine: engine}
@@ -94,4 +141,24 @@ func TestScriptsKeepTheConnections(t *testing.T) {
 			}
 		}
 	}
+}
+
+func FuzzScripts(f *testing.F) {
+	f.Add("-x NCCL_ALGO=Ring")
+	f.Add("env:\n- &a {name: NCCL_A, value: 1}\n- *a\ncommand: [sh, -c, 'mpirun -x NCCL_A a']")
+	f.Add("cat >a <<EOF\nexport NCCL_A=${X:-2}\nEOF\nwhile a; do sbatch --export=ALL,NCCL_B=1 a; done")
+	for seed := range uint64(4) {
+		f.Add(randomScript(seed, true))
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		env, _, err := firstVariant([]byte(text), emptyEnv)
+		if err != nil && strings.Contains(err.Error(), "runtime error") {
+			t.Error(err)
+		}
+		for name, value := range env {
+			if !isSetting(name) || isUndecided(value) {
+				t.Errorf("%q=%q is not a decided setting", name, value)
+			}
+		}
+	})
 }

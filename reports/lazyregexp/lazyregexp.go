@@ -44,5 +44,9 @@ func (p *Pattern) FindAllStringSubmatch(s string, n int) [][]string {
 	}
 	return p.get().FindAllStringSubmatch(s, n)
 }
+func (p *Pattern) ReplaceAllStringFunc(s string, replace func(string) string) string {
+	return p.get().ReplaceAllStringFunc(s, replace)
+}
+
 func (p *Pattern) ReplaceAllString(s, to string) string { return p.get().ReplaceAllString(s, to) }
 func (p *Pattern) Split(s string, n int) []string       { return p.get().Split(s, n) }

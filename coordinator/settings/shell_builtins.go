@@ -1,0 +1,314 @@
+package settings
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+
+	"busbw/reports/textfmt"
+)
+
+// call follows a simple command, with the assignments in front of it.
+func (s *shell) call(c *syntax.CallExpr) outcome {
+	words := s.fields(c.Args)
+	before := s.now
+	var temporary []string
+	for _, a := range c.Assigns {
+		v := s.valueOf(a)
+		v.exported = len(words) > 0
+		if !v.exported {
+			s.checkRepeated(a.Name.Value, v.value)
+		}
+		s.set(a.Name.Value, v)
+		temporary = append(temporary, a.Name.Value)
+	}
+	if len(words) == 0 {
+		hasStatus := slices.ContainsFunc(temporary, func(name string) bool { return isUndecided(s.now.vars[name].text()) })
+		return s.decide(max(maybe, truthOf(!hasStatus))) // x=$(command) has the status of the command
+	}
+	at := s.linesOf(c)
+	if i := slices.IndexFunc(c.Args, func(w *syntax.Word) bool { return isScriptOption(w.Lit()) }); i >= 0 && i+1 < len(c.Args) {
+		at = s.linesOf(c.Args[i+1])
+	}
+	o := s.dispatch(invocation{words: words, lines: at, hasSettings: slices.ContainsFunc(temporary, isSetting)})
+	if len(temporary) == 0 {
+		return o
+	}
+	return outcome{o.ok.restore(before, temporary), o.failed.restore(before, temporary)}
+}
+
+// checkRepeated records that a plain list gives a setting a second value.
+func (s *shell) checkRepeated(name, value string) {
+	old, had := s.now.vars[name]
+	if had && s.twice == nil && isSetting(name) && !old.unset && old.value != value && !isUndecided(old.value+value) {
+		s.twice = fmt.Errorf("line %d: %s is given twice, as %q and %q", s.line, textfmt.Clean(name, maxName),
+			textfmt.Clean(old.value, maxName), textfmt.Clean(value, maxName))
+	}
+}
+
+// valueOf returns the value that an assignment gives its variable.
+func (s *shell) valueOf(a *syntax.Assign) variable {
+	var old variable
+	if a.Append || a.Index != nil {
+		old, _ = s.get(a.Name.Value)
+	}
+	hasKeys := a.Array != nil && slices.ContainsFunc(a.Array.Elems, func(e *syntax.ArrayElem) bool { return e.Index != nil })
+	switch {
+	case a.Index != nil || hasKeys || a.Array == nil && old.list != nil:
+		source := sourceOf(a)
+		return variable{value: s.undecided(cause{kind: unsupported, source: source}, old.text()+" "+source)}
+	case a.Array == nil:
+		return variable{value: old.value + s.literal(a.Value)}
+	}
+	list := append([]string{}, old.list...)
+	if old.value != "" {
+		list = append(list, old.value)
+	}
+	for _, e := range a.Array.Elems {
+		list = append(list, s.fields([]*syntax.Word{e.Value})...)
+	}
+	return variable{list: list}
+}
+
+// A declaration is one argument of export, declare, local or readonly.
+type declaration struct {
+	name     string
+	value    variable
+	hasValue bool
+}
+
+// declare follows export, declare, local and readonly. Like a shell, it expands all arguments before it assigns one.
+func (s *shell) declare(c *syntax.DeclClause) outcome {
+	var all []declaration
+	var options []string
+	for _, a := range c.Args {
+		if a.Name != nil {
+			all = append(all, declaration{a.Name.Value, s.valueOf(a), !a.Naked})
+			continue
+		}
+		for _, word := range s.fields([]*syntax.Word{a.Value}) {
+			name, value, hasValue := strings.Cut(word, "=")
+			switch {
+			case strings.HasPrefix(word, "-"), strings.HasPrefix(word, "+"):
+				options = append(options, word)
+			case isUndecided(name):
+				s.noteUnread(s.line, sourceOf(a.Value))
+				for _, hidden := range s.settingsNamedIn(name) {
+					all = append(all, declaration{hidden, variable{value: name}, true})
+				}
+			default:
+				all = append(all, declaration{name, variable{value: value}, hasValue})
+			}
+		}
+	}
+	for _, d := range all {
+		s.applyDeclaration(c.Variant.Value, options, d)
+	}
+	return s.succeed()
+}
+
+func (s *shell) applyDeclaration(builtin string, options []string, d declaration) {
+	has := func(letters string) bool {
+		return slices.ContainsFunc(options, func(o string) bool { return o[0] == '-' && strings.ContainsAny(o, letters) })
+	}
+	if has("fFp") || !syntax.ValidName(d.name) {
+		return
+	}
+	isExport := builtin == "export"
+	isLocal := s.function != nil && !isExport && builtin != "readonly" && !has("g")
+	old, known := s.get(d.name)
+	isNewLocal := isLocal && s.shadow(d.name)
+	v := d.value
+	switch _, err := strconv.Atoi(v.value); {
+	case d.hasValue && !isExport && (has("nlu") || has("i") && err != nil):
+		v.value = s.undecided(cause{kind: unsupported, source: builtin + " " + strings.Join(options, " ")}, v.value)
+	case d.hasValue:
+	case isNewLocal:
+		v.unset = true
+	case !known && isSetting(d.name):
+		v.unset = true // and exported once it has a value
+	case !known:
+		return
+	default:
+		v = old
+	}
+	unexports := isExport && has("n") || slices.Contains(options, "+x")
+	v.exported = !unexports && (old.exported || isExport || has("x") || s.now.vars[exportAllKey].value != "")
+	s.store(d.name, v)
+}
+
+// shadow keeps a variable until the function returns. It reports false if the name is local already.
+func (s *shell) shadow(name string) bool {
+	key := s.function.prefix + name
+	if _, isLocal := s.now.vars[key]; isLocal {
+		return false
+	}
+	old, isSet := s.now.vars[name]
+	old.unset = old.unset || !isSet
+	s.now = s.now.with(key, old)
+	return true
+}
+
+// An invocation is a simple command after expansion.
+type invocation struct {
+	words       []string
+	lines       lineRange // of a script among the words
+	hasSettings bool      // there are some in front of it
+}
+
+// dispatch follows a function, a builtin or a program.
+func (s *shell) dispatch(c invocation) outcome {
+	name, args := c.words[0], c.words[1:]
+	if f := s.now.vars[functionPrefix+name]; f.bodies != nil {
+		return s.callFunction(f.bodies, args)
+	}
+	switch name {
+	case ":", "true":
+		return s.succeed()
+	case "false":
+		return outcome{failed: s.now}
+	case "test":
+		return s.decide(testWords(args))
+	case "[":
+		return s.decide(testWords(args[:max(0, len(args)-1)]))
+	case "exit", "return", "break", "continue":
+		s.jump(name, args)
+		return outcome{}
+	case "exec":
+		if len(args) == 0 {
+			return s.succeed()
+		}
+		s.runProgram(c)
+		s.jump("exit", nil)
+		return outcome{}
+	case "command":
+		if len(args) > 0 && strings.EqualFold(args[0], "-v") {
+			return s.either()
+		}
+	case "eval":
+		return s.runHere(input{strings.Join(args, " "), c.lines})
+	case "source", ".":
+		if script := s.writtenFile(args); script != nil {
+			return s.runHere(*script)
+		}
+		s.noteUnread(s.line, "source")
+		return s.either()
+	case "module", "ml":
+		s.noteUnread(s.line, "module")
+		return s.either()
+	}
+	if s.changeVariables(name, args) {
+		return s.succeed()
+	}
+	s.readInto(name, args)
+	if !s.print(name, args) {
+		s.runProgram(c)
+	}
+	return s.decide(max(maybe, truthOf(name == "echo")))
+}
+
+// runHere follows a text in this shell, as eval does.
+func (s *shell) runHere(script input) outcome {
+	outer := s.lines
+	s.lines = script.lines
+	defer func() { s.lines = outer }()
+	return s.runText(script.text)
+}
+
+// jump follows exit, return, break and continue.
+func (s *shell) jump(builtin string, args []string) {
+	n, err := strconv.Atoi(strings.Join(args, ""))
+	switch {
+	case builtin == "return" && s.function != nil:
+		status := maybe
+		if err == nil {
+			status = truthOf(n == 0)
+		}
+		s.function.returned = s.join(s.function.returned, s.function.leave(s.decide(status)))
+	case builtin == "exit" || builtin == "return" || len(s.loops) == 0:
+		s.exited = s.merge(s.exited, s.now)
+	default:
+		l := s.loops[max(0, len(s.loops)-max(n, 1))]
+		if builtin == "break" {
+			l.broken = s.merge(l.broken, s.now)
+		} else {
+			l.continued = s.merge(l.continued, s.now)
+		}
+	}
+}
+
+// changeVariables follows the other builtins that change variables, and reports whether name is one.
+func (s *shell) changeVariables(name string, args []string) bool {
+	switch {
+	case name == "unset", name == "unsetenv":
+		for _, a := range args {
+			if args[0] == "-f" {
+				a = functionPrefix + a
+			}
+			s.store(a, variable{unset: true})
+		}
+	case name == "setenv" && len(args) > 0: // csh
+		s.store(args[0], variable{value: strings.Join(args[1:], " "), exported: true})
+	case name == "cd":
+		s.set("PWD", variable{value: s.undecided(cause{kind: fromCommand, source: name}, "")})
+	case name == "set":
+		s.setOptions(args)
+	case name == "shift":
+		if list := s.now.vars[argumentsKey].list; list != nil {
+			n, err := strconv.Atoi(strings.Join(args, ""))
+			if err != nil || n < 0 {
+				n = 1
+			}
+			s.store(argumentsKey, variable{list: list[min(n, len(list)):]})
+		}
+	case strings.HasPrefix(name, "-"), name == "ENV": // options copied from a launcher's command, or a Dockerfile
+		l := s.parseLaunch(slices.Concat([]string{"env", name}, args), true)
+		for _, name := range l.given {
+			s.checkRepeated(name, l.env[name].value)
+			s.store(name, l.env[name])
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// setOptions follows set -a and set -- ARGUMENTS.
+func (s *shell) setOptions(args []string) {
+	for i, a := range args {
+		isOption := strings.HasPrefix(a, "-") || strings.HasPrefix(a, "+")
+		switch {
+		case a == "--":
+			s.store(argumentsKey, variable{list: args[i+1:]})
+			return
+		case isOption && (strings.Contains(a, "a") || i+1 < len(args) && args[i+1] == "allexport"):
+			s.store(exportAllKey, variable{value: strings.Trim(a[:1], "+")})
+		}
+	}
+}
+
+// readInto makes the variables undecided that a builtin such as read sets.
+func (s *shell) readInto(builtin string, args []string) {
+	switch {
+	case builtin == "printf" && len(args) > 1 && args[0] == "-v":
+	case builtin == "getopts":
+		args = append(slices.Clip(args), "OPTARG")
+	case builtin != "read" && builtin != "mapfile" && builtin != "readarray":
+		return
+	}
+	mayBe := strings.Join(args, " ")
+	if s.stdin != nil {
+		mayBe += " " + s.stdin.text
+	}
+	if builtin == "printf" {
+		args = args[1:2]
+	}
+	for _, name := range args {
+		if syntax.ValidName(name) {
+			s.set(name, variable{value: s.undecided(cause{kind: fromCommand, source: builtin}, mayBe)})
+		}
+	}
+}
