@@ -71,6 +71,7 @@ func exit(err error) {
 // workerMain is the equivalent of busbw worker.
 func workerMain(args []string) error {
 	fl := flag.NewFlagSet("worker", flag.ContinueOnError)
+	fl.Bool(launch.OwnWorkerFlag, false, "")
 	bind := fl.String("bind", "", "")
 	join := fl.String("join", "", "")
 	file := fl.String("secret-file", "", "")
