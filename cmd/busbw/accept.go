@@ -44,10 +44,10 @@ limit. Where there are GPUs, the tests use GPU memory. Where there is NCCL, pair
 and collectives also run on it.
 
 A profile sets the limits that the nodes must reach (busbw profile list).
---profile auto builds one from the hardware that most nodes have, and saves it
-with the reports. --network states the ports that were ordered.
-Without a profile, nodes are compared with each other, which needs at least five.
-Two to four nodes get the profile auto, or pass by filling their Ethernet links.
+The default is auto, unless --min, --only or --local is given. It is built from
+the hardware that most nodes have, and saved with the reports. --network states
+the ports that were ordered. Other nodes can fail a node, but it passes only
+against a reference: a profile, --min, or the rate of its Ethernet link.
 On a node with GPUs, a profile without --ssh or --join tests that node alone.
 Without any limits, that profile is auto.
 
@@ -64,9 +64,9 @@ read node_status.txt: there a node is "failed" only if it has a fault of its
 own, and "unverified" if the set-up may be the cause.
 
 Exit status: 0 all nodes passed, 1 error, 2 invalid usage, 3 a node or the
-cluster failed or could not be verified (a required test did not run, or the
-pair tests could not tell). Other checks and limits that are unknown or do
-not apply are listed and do not affect the status.`,
+cluster failed or could not be verified (it missed a limit, a required test did
+not run, or the pairs had no reference). Other checks and limits that are unknown
+or do not apply are listed and do not affect the status.`,
 		Example: `  busbw accept --ssh 'gpu-[01-16]' --profile hgx-h100-ndr
   busbw accept --ssh 'gpu-[01-16]' --profile auto --network 4x400
   busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile ./mine.yaml --format md
@@ -89,7 +89,6 @@ not apply are listed and do not affect the status.`,
 				return err
 			}
 			f.sayWhatAVerdictNeeds(cmd.Flags(), cmd.ErrOrStderr())
-			f.AutoIfFew = !f.cluster.isLocal() && !f.only.given && !f.hasLimits(cmd.Flags())
 			f.StrictBudget = cmd.Flags().Changed("budget")
 			f.Invocation.Sweep, f.Invocation.IsLocal = f.sweepCommand(cmd.Flags()), f.cluster.isLocal()
 			if !cmd.Flags().Changed("bytes") {

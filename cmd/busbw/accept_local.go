@@ -55,7 +55,7 @@ func (f *acceptFlags) hasLimits(fl *pflag.FlagSet) bool {
 // sayWhatAVerdictNeeds tells such a user that the local workers are only a trial.
 func (f *acceptFlags) sayWhatAVerdictNeeds(fl *pflag.FlagSet, errs io.Writer) {
 	if f.isBare(fl) {
-		terminal.Notice(errs, "this is only a trial on this machine. A verdict needs real nodes (--ssh or --join), and either limits "+
-			"(--profile, or --min and --min-both) or at least five nodes. On a GPU node, --profile judges that node alone")
+		terminal.Notice(errs, "this is only a trial on this machine. A verdict needs real nodes (--ssh or --join), "+
+			"or a limit (--min). On a GPU node, --profile judges that node alone")
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
@@ -54,7 +55,8 @@ func checkCommand() *cobra.Command {
 		Long: `Check RDMA ports, PCIe, GPUs, GPUDirect and host settings. The source is this machine, a copy of
 another machine's files (--root), a cluster (--ssh or --join), or the saved output of other
 programs (--from). The checks change nothing. ACS and a restricted kernel log are "unknown" without
-root or --sudo. The exit status is 3 if a check fails.
+root or --sudo. The exit status is 3 if a check fails. It is 1 if none fails, but a node is
+unverified or the verdict is unknown, for another reason than the lack of root.
 
 Each node gets the status that busbw accept would give it for these checks: passed, failed (a fault
 of its own) or unverified. --format status prints a line "STATUS NAME REASON" for each, for scripts.
@@ -164,7 +166,29 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if record.Worst(found) == record.Fail {
 		return errFound
 	}
-	return nil
+	return f.whyNotJudged(found)
+}
+
+// whyNotJudged returns an error if no check has failed, but a node is unverified or a check could not tell. What needs root does
+// not count, because most users never have it.
+func (f *checkFlags) whyNotJudged(found []record.Finding) error {
+	readable := slices.DeleteFunc(slices.Clone(found), conclusion.NeedsRoot)
+	if len(readable) == 0 && len(found) > 0 {
+		return errors.New("nothing could be judged without root")
+	}
+	for _, s := range f.statuses(readable) {
+		if s.Status != accept.Passed {
+			return errors.New(textfmt.SanitizeText(textfmt.Words(s.Node, "could not be verified: "+s.Reason)))
+		}
+	}
+	if record.Worst(readable) != record.Unknown {
+		return nil
+	}
+	if i := slices.IndexFunc(readable, func(x record.Finding) bool { return x.Verdict == record.Unknown }); i >= 0 {
+		x := &readable[i]
+		return errors.New(textfmt.SanitizeText(textfmt.OneLine("could not judge " + textfmt.Words(x.Node, x.Subject) + ": " + x.Got)))
+	}
+	return errors.New("nothing could be judged")
 }
 
 // checkLocal checks this node, or a copy or recording of another.

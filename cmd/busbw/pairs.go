@@ -64,10 +64,9 @@ the direction); N×N tables; the matrices of nvbandwidth and
 p2pBandwidthLatencyTest; and two-node logs of nccl-tests or perftest. Results of
 busbw pairs keep the limits that it was given, unless flags replace them.
 
-Exit status: 0 nothing is slow, or the result is UNKNOWN (too much noise, few workers
-of one machine without --min, TCP in place of RDMA, or no limit of --profile applies);
-1 error; 2 usage error; 3 something is slow, a node was lost, or with --from the stored
-run is incomplete or --min matches no value.`,
+Exit status: 0 all nodes passed; 1 error, or nothing is slow but a node could not be
+verified (too much noise, fewer than five nodes without a limit, TCP in place of RDMA,
+or an incomplete run); 2 usage error; 3 something is slow, or a node was lost.`,
 		Example: `  busbw pairs --ssh 'gpu-[01-16]' --min 45
   busbw pairs --join 10.0.0.1 --secret-file key --engine nccl
   busbw pairs --local 3x2 --bytes 1M

@@ -26,6 +26,7 @@ type pairDocument struct {
 	Nodes      []string              `json:"nodes"`
 	Lost       []record.Finding      `json:"lost,omitempty"`    // nodes that could not be measured
 	Devices    []record.Finding      `json:"devices,omitempty"` // findings of each node's own device tests
+	Good       []string              `json:"good,omitempty"`    // nodes whose measured ports all reached the level
 	*pairs.Report
 	Diagnoses []accept.Diagnosis `json:"diagnoses,omitempty"`
 	Pairs     []pairValue        `json:"pairs"`
@@ -60,6 +61,7 @@ func pairFormats() fmtutil.FormatList[[]verdict.PairTable] {
 // show writes the tables in the requested format, and returns their conclusion.
 func (f *pairFlags) show(out io.Writer, all []verdict.PairTable) (*conclusion.Conclusion, error) {
 	for i := range all {
+		all[i].RequireVerdict()
 		all[i].End.FillIn(func(step conclusion.Step) string { return f.cluster.withLauncher(step.Text) })
 	}
 	return verdict.OfPairs(all), pairFormats().Write(out, f.format, all)
@@ -107,7 +109,7 @@ func pairsJSON(out io.Writer, all []verdict.PairTable) error {
 	for _, e := range all {
 		d := pairDocument{
 			Title: e.Table.Title, Verdict: e.End.Verdict, Conclusion: e.End, Nodes: e.Nodes,
-			Lost: e.Unmeasured, Devices: e.Alone, Report: e.Pairs, Diagnoses: e.Why, Pairs: []pairValue{},
+			Lost: e.Unmeasured, Devices: e.Alone, Good: e.Pairs.Good(), Report: e.Pairs, Diagnoses: e.Why, Pairs: []pairValue{},
 		}
 		for _, s := range e.Table.Bandwidth {
 			d.Pairs = append(d.Pairs, pairValue{s.A, s.B, s.Rail, s.Direction, s.Value, s.Alone})

@@ -131,7 +131,7 @@ func (in *Input) advise(r *Report, retest *retester) advice {
 		return advice{findings: fabric.Subject + ": " + gotAndWant(*fabric), remedy: fabric.Remedy, command: retest.of(nil), isListed: true}
 	case r.Verdict == record.Unknown && in.lacksPartners(r):
 		return advice{findings: "too few partners: the other nodes are busy or faulty", command: retest.of(nil),
-			remedy: "free two nodes as partners, or five without a profile; busbw finds them, or name them with " +
+			remedy: "free two nodes as partners; busbw finds them, or name them with " +
 				hostFlag("--nodelist", retest.open) + ",NODE1,NODE2"}
 	case r.Verdict == record.Unknown:
 		return in.adviseOnUnknown(r, retest)
@@ -158,6 +158,9 @@ func adviceOn(causes []Cause, command string) advice {
 }
 
 func (in *Input) adviseOnUnknown(r *Report, retest *retester) advice {
+	if f := r.openMiss(); f != nil {
+		return advice{findings: "unknown: " + f.Subject + ": " + gotAndWant(*f), remedy: f.Remedy, command: retest.of(nil), isListed: true}
+	}
 	doubt := ""
 	if in.Pairs != nil && !r.hasSkippedStage() { // longer tests would not complete a stage
 		doubt = in.Pairs.Doubt

@@ -1,17 +1,10 @@
 package accept
 
 import (
-	"fmt"
-	"slices"
-
-	"busbw/coordinator/profile"
-	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
 )
 
 // ownFaults returns, by node, the first failure of a fault that only the node can explain. A node has the status Failed
@@ -107,6 +100,9 @@ func (c *census) isOwn(f *record.Finding, nodes int) bool {
 	case id.Basis == findingid.Measured:
 		// A test that fails on the same device of most nodes points to their design or their settings.
 		return c.isSlowItself(f) && isOneOrAtMostHalf(nodes, c.measured)
+	case f.ID == findingid.RDMAPortRate && c.trainedDown[nodeDevice{f.Node, f.Device.Name}]:
+		// Whatever the type of the node, its other ports show what this one should reach.
+		return true
 	case id.Basis == findingid.Counted && c.hasProfile:
 		// The node has fewer devices than the profile expects. If most nodes do, the profile may be wrong.
 		return c.fit[f.Node] != otherType && c.ofType.isRare(f.ID)
@@ -167,69 +163,4 @@ func isRegistering(f record.Finding) bool { return f.State == record.Registering
 // IsBusy reports whether a finding says that other processes use a GPU.
 func IsBusy(f record.Finding) bool {
 	return f.ID == findingid.GPUProcesses && f.Verdict == record.Warn
-}
-
-// CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding
-// names a node, all are about one. p may be nil; topologies are those that were compared with it.
-func CheckStatuses(findings []record.Finding, p *profile.Profile, topologies []record.Topology) (out []NodeStatus) {
-	in := Input{Findings: findings}
-	r := &Report{fit: in.fits()}
-	if p != nil {
-		r.Profile = p.Name
-	}
-	for _, t := range topologies {
-		if !p.IsFor(t) {
-			r.fit[t.Node] = otherType
-		}
-	}
-	unnamed := !slices.ContainsFunc(findings, func(f record.Finding) bool { return f.Node != "" })
-	index := map[string]int{}
-	for _, f := range findings {
-		if f.Node == "" && !unnamed {
-			continue
-		}
-		if _, seen := index[f.Node]; !seen {
-			index[f.Node] = len(r.Nodes)
-			r.Nodes, in.Nodes = append(r.Nodes, NodeReport{Node: f.Node}), append(in.Nodes, f.Node)
-		}
-		n := &r.Nodes[index[f.Node]]
-		n.Findings = append(n.Findings, f)
-	}
-	for i := range r.Nodes {
-		r.Nodes[i].Verdict = nodeVerdict(r.Nodes[i].Findings)
-	}
-	c := in.takeCensus(r)
-	own := c.ownFaults(in.findFaults(in.Nodes, findings))
-	for i := range r.Nodes {
-		out = append(out, c.checkStatus(&r.Nodes[i], own[r.Nodes[i].Node]))
-	}
-	return out
-}
-
-func (c *census) checkStatus(n *NodeReport, own *record.Finding) NodeStatus {
-	switch {
-	case own != nil:
-		return NodeStatus{Node: n.Node, Status: Failed, Reason: textfmt.OneLine(own.Subject + ": " + own.Got)}
-	case n.Verdict == record.Fail, n.Verdict == record.Unknown:
-		return NodeStatus{Node: n.Node, Status: Unverified, Reason: n.shortReason()}
-	case c.fit[n.Node] != measurable:
-		return NodeStatus{Node: n.Node, Status: Unverified, Reason: "its RDMA devices could not be used"}
-	}
-	if i := slices.IndexFunc(n.Findings, conclusion.IsGap); i >= 0 {
-		return NodeStatus{Node: n.Node, Status: Unverified, Reason: textfmt.OneLine(n.Findings[i].Subject + ": " + n.Findings[i].Got)}
-	}
-	return NodeStatus{Node: n.Node, Status: Passed}
-}
-
-// shortReason returns the first finding behind the verdict of a node that did not pass, and counts the others.
-func (n *NodeReport) shortReason() string {
-	all := findingmerge.Findings(slices.DeleteFunc(slices.Clone(n.Findings), func(f record.Finding) bool { return f.Verdict != n.Verdict }))
-	if len(all) == 0 {
-		return "nothing was measured"
-	}
-	why := all[0].Subject + ": " + all[0].Got
-	if more := len(all) - 1; more > 0 {
-		why += fmt.Sprintf("; and %d more", more)
-	}
-	return textfmt.OneLine(why)
 }

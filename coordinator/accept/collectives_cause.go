@@ -70,7 +70,7 @@ func (in *Input) diagnoseCollectives(failed []record.Finding) map[collectiveKey]
 			}
 		}
 	}
-	if in.Pairs == nil || len(in.Pairs.Good) == 0 || hasSlowPart[""] {
+	if in.Pairs == nil || len(in.Pairs.Good()) == 0 || hasSlowPart[""] {
 		return out
 	}
 	in.findBlocksBehindUplinks(out, hasSlowPart)

@@ -45,7 +45,7 @@ func TestMissingNVLSIsToldByTheRings(t *testing.T) {
 func slowBlocksInput() Input {
 	nodes := strings.Fields("b a c d")
 	limit := profile.Limit{Test: "all_reduce", Scope: record.GlobalScope, AtLeast: 300, Unit: "GB/s", MaxNodes: 4}
-	return Input{Nodes: nodes, Pairs: &pairs.Report{Good: nodes[:1]}, Profile: &profile.Profile{Limits: []profile.Limit{limit}},
+	return Input{Nodes: nodes, Pairs: &pairs.Report{Cleared: nodes[:1]}, Profile: &profile.Profile{Limits: []profile.Limit{limit}},
 		Results: []record.Result{blockResult(nodes, 8, 1<<30, 200), blockResult(nodes, 8, 1<<30, 200, 200)}}
 }
 
@@ -73,7 +73,7 @@ func TestSlowBlocksWithoutASlowPart(t *testing.T) {
 	expect("a slow path", "ba:1", nil, jointFailure(findingid.Pairs, "c d"))
 	expect("a slow fabric", "", nil, failureAt("", findingid.Oversubscription), jointFailure(findingid.Pairs, "c d"))
 	expect("no pairs ran", "", func(in *Input) { in.Pairs = nil })
-	expect("no pairs passed", "", func(in *Input) { in.Pairs.Good = nil })
+	expect("no pairs passed", "", func(in *Input) { in.Pairs.Cleared = nil })
 	expect("no profile", "", func(in *Input) { in.Profile = nil }, failureAt("a", findingid.Limit))
 	expect("another engine", "bacd:1", func(in *Input) { in.Results[1].Engine = record.NativeEngine })
 	expect("one block passes", "bacd:1", func(in *Input) { in.Results[1] = blockResult(in.Nodes, 8, 1<<30, 200, 400) })

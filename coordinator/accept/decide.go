@@ -6,17 +6,10 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
-
-// Untested is a required test that did not run on a node.
-type Untested struct {
-	Test, Why, Remedy string
-	Skipped           bool // the node was left out on purpose after its checks, so this is the reason for all that it lacks
-}
 
 // Coverage counts the limits of a profile. A report has it only if one that applies was not judged.
 type Coverage struct {
@@ -33,101 +26,94 @@ func (r *Report) OK() bool { return isPassing(r.Verdict) }
 
 func isPassing(v record.Verdict) bool { return v == record.Pass || v == record.Warn }
 
-// decide is the one place that says who passes. It sets the status of each node and the verdict of the set, from which
-// all outputs follow. A node that has not failed, but may not go into service, becomes unknown: so its verdict is pass
-// or warn exactly if its status is Passed.
+// decide gives each node of an acceptance its status, and the set its verdict, from which all outputs follow.
 func (in *Input) decide(r *Report, faults []*fault) {
-	c, ofAll := in.takeCensus(r), r.untestedOnAll(faults)
+	c, missing, inBlocks := in.takeCensus(r), in.missingTests(r, faults), in.missesInBlocks()
 	own := c.ownFaults(faults)
 	r.shared = *c.shared
-	busy := conclusion.BusyCPUsInLoopbacks(in.Results)
-	for i := range r.Nodes {
-		n := &r.Nodes[i]
-		u := cmp.Or(in.untested(n.Node, r.fit[n.Node]), in.untestedGPU(n), untimedLoopback(busy, n.Node))
-		if !u.Skipped {
-			u = cmp.Or(ofAll, u)
-		}
-		if skipped := u.Skipped && n.Verdict != record.Fail; u != (Untested{}) && (isPassing(n.Verdict) || skipped) {
-			n.Verdict = record.Unknown
-			n.Findings = append(n.Findings, record.Finding{ID: findingid.RequiredTest, Verdict: record.Unknown, Node: n.Node,
-				Subject: u.Test, Got: u.Why, Want: "a result of every required test", Remedy: u.Remedy})
-		}
-		switch {
-		case isPassing(n.Verdict):
-			n.Status = Passed
-		case own[n.Node] != nil:
-			n.Status = Failed
-		default:
-			n.Status = Unverified
-		}
+	for _, n := range slices.Concat(sliceutil.Pointers(r.Nodes), sliceutil.Pointers(r.Partners)) {
+		e := evidenceIn(n.Findings)
+		e.ownFault, e.misses, e.missing = own[n.Node], append(e.misses, inBlocks[n.Node]...), append(missing(n), e.missing...)
+		n.setStatus(statusOf(e))
 	}
 	r.Coverage, r.showsLineRate = in.coverage(r), in.hasOnlyLineRate()
 	r.Verdict = r.overallVerdict()
 	r.Gaps = r.gaps()
 }
 
-// untestedOnAll returns what keeps every node from passing, if anything does.
-func (r *Report) untestedOnAll(faults []*fault) Untested {
-	if i := slices.IndexFunc(r.Stages, Stage.isIncomplete); i >= 0 {
-		return Untested{Test: r.Stages[i].Name, Why: "not completed"}
+// setStatus also sets the verdict, which is pass or warn exactly if the status is Passed. A node without a failure gets the
+// reason as an unknown finding, unless it has that already.
+func (n *NodeReport) setStatus(status Status, reason *record.Finding) {
+	has := func(v record.Verdict) bool {
+		return slices.ContainsFunc(n.Findings, func(f record.Finding) bool { return f.Verdict == v })
 	}
-	for _, fault := range faults {
-		isLocated := !fault.root.ofSeveral || fault.group != nil
-		for _, p := range fault.problems() {
-			f := &p.finding
-			isOfSet := f.Verdict == record.Fail && f.Node == "" && len(f.Nodes) == 0
-			if isOfSet && (f.ID == findingid.Data || f.ID == findingid.Soak && !isLocated) {
-				return Untested{Test: f.Subject, Why: "it failed, and any node may be the cause", Remedy: f.Remedy}
+	n.Status = status
+	switch {
+	case has(record.Fail):
+		n.Verdict = record.Fail
+	case status != Passed:
+		n.Verdict = record.Unknown
+		if reason.Verdict != record.Unknown {
+			reason = Untested{Test: reason.Subject, Why: "below its limit, but the cause may be outside the node", Remedy: reason.Remedy}.of(n.Node)
+		}
+		isReason := func(f record.Finding) bool {
+			return f.ID == reason.ID && f.Subject == reason.Subject && f.Got == reason.Got
+		}
+		if !slices.ContainsFunc(n.Findings, isReason) {
+			n.Findings = append(n.Findings, *reason)
+			n.Findings[len(n.Findings)-1].Node = n.Node
+		}
+	case has(record.Warn):
+		n.Verdict = record.Warn
+	default:
+		n.Verdict = record.Pass
+	}
+}
+
+// missesInBlocks returns, by node, the limit of a collective between nodes that it has missed with all partners. Its smallest
+// blocks speak for a node. If one of them reaches all limits, a larger block that misses one counts against the fabric.
+func (in *Input) missesInBlocks() map[string][]record.Finding {
+	var overNetwork []Block
+	for _, o := range in.networkBlocks() {
+		overNetwork = append(overNetwork, Block{Hosts: o.Hosts, Failed: o.Finding.Verdict == record.Fail, Measured: o.Finding.Measured})
+	}
+	misses := map[string][]record.Finding{}
+	for _, blocks := range [][]Block{in.blocks, overNetwork} {
+		smallest, hasReached := map[string]*Block{}, map[string]bool{} // by node
+		sets := sliceutil.GroupBy(blocks, func(b Block) collectiveKey { return newCollectiveKey("", b.Hosts) })
+		slices.SortStableFunc(sets, func(a, b []Block) int { return len(a[0].Hosts) - len(b[0].Hosts) })
+		for _, set := range sets {
+			missed := slices.IndexFunc(set, func(b Block) bool { return b.Failed })
+			for _, node := range set[0].Hosts {
+				smallest[node] = cmp.Or(smallest[node], &set[max(0, missed)])
+				hasReached[node] = hasReached[node] || missed < 0 && len(set[0].Hosts) == len(smallest[node].Hosts)
+			}
+		}
+		for node, b := range smallest {
+			if !hasReached[node] {
+				misses[node] = append(misses[node], record.Finding{Verdict: record.Fail, Subject: b.Measured.Heading})
 			}
 		}
 	}
-	return Untested{}
+	return misses
 }
 
-// untested returns what keeps one node from passing, if anything does.
-func (in *Input) untested(node string, f fit) Untested {
-	if u, ok := in.Untested[node]; ok {
-		return u
+// openMiss returns the first missed limit of an uplink, a path or a group that has not failed the set, or nil.
+func (r *Report) openMiss() *record.Finding {
+	if i := slices.IndexFunc(r.Set, func(f record.Finding) bool { return f.Verdict != record.Fail && isMiss(&f) }); i >= 0 {
+		return &r.Set[i]
 	}
-	if in.Pairs.HoldsBack(node) {
-		return Untested{Test: pairsStage, Why: "it may be slow, but the evidence is weak", Remedy: "test it again with a profile or --min"}
-	}
-	switch f {
-	case unusableDevices:
-		return Untested{Test: DeviceStage, Why: "its worker could not use its GPUs or RDMA devices",
-			Remedy: "give the worker libcuda.so.1, libibverbs.so.1 and the devices"}
-	case otherType:
-		return Untested{Test: "profile", Why: "it is for another type of node", Remedy: "accept this node with its own profile"}
-	}
-	return Untested{}
-}
-
-// untimedLoopback returns the test that a node lacks if it is among the busy ones.
-func untimedLoopback(busy conclusion.BusyCPUs, node string) Untested {
-	if !busy.HoldsBack(node) {
-		return Untested{}
-	}
-	return Untested{Test: DeviceStage, Why: busy.String(), Remedy: conclusion.BusyCPURemedy}
-}
-
-// untestedGPU returns the GPU of a node that CUDA has left out, if there is one. The tests have run on its other GPUs.
-func (in *Input) untestedGPU(n *NodeReport) Untested {
-	for i := range n.Findings {
-		if f := &n.Findings[i]; f.Verdict == record.Unknown && f.State == record.CUDAUnavailable && !in.HostMemory {
-			return Untested{Test: f.Subject, Why: f.Got, Remedy: f.Remedy}
-		}
-	}
-	return Untested{}
+	return nil
 }
 
 // overallVerdict returns the verdict of the set: the worst of its nodes and shared parts. It is at best unknown if a
-// stage was not completed, and at best a warning if a limit was not judged.
+// stage was not completed or a shared part has missed a limit, and at best a warning if a limit was not judged.
 func (r *Report) overallVerdict() record.Verdict {
 	var vs []record.Verdict
 	for _, n := range r.Nodes {
 		vs = append(vs, n.Verdict)
 	}
-	if r.hasSkippedStage() || len(r.Nodes) == 0 {
+	if r.hasSkippedStage() || len(r.Nodes) == 0 || r.openMiss() != nil {
 		vs = append(vs, record.Unknown)
 	}
 	if r.Coverage != nil {

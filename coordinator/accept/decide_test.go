@@ -15,13 +15,13 @@ func TestWhatKeepsANodeFromPassing(t *testing.T) {
 	type change = func(*Input, *Report)
 	expect := func(rule, want string, before record.Verdict, changes ...change) { // want: the verdict, the status and the missing test
 		t.Helper()
-		in, r := new(Input), &Report{Nodes: []NodeReport{{Node: "a", Verdict: before}}}
+		in, r := new(Input), &Report{Nodes: []NodeReport{{Node: "a", Findings: []record.Finding{{Verdict: record.Pass}, {Verdict: before}}}}}
 		for _, change := range changes {
 			change(in, r)
 		}
 		in.decide(r, in.findFaults(nil, r.Set))
 		got := []any{r.Nodes[0].Verdict, r.Nodes[0].Status}
-		for _, f := range r.Nodes[0].Findings {
+		for _, f := range r.Nodes[0].Findings[2:] {
 			expectThat(t, rule, findingid.RequiredTest+" unknown a true", f.ID, f.Verdict, f.Node, len(r.Gaps) > 0)
 			got = append(got, f.Subject)
 		}
@@ -34,9 +34,11 @@ func TestWhatKeepsANodeFromPassing(t *testing.T) {
 	set := func(v record.Verdict, id string) change {
 		return func(_ *Input, r *Report) { r.Set = []record.Finding{{}, {ID: id, Verdict: v, Subject: "set"}} }
 	}
-	flagged := func(v record.Verdict, kind pairs.Kind, node string) change {
-		return func(in *Input, _ *Report) {
-			in.Pairs = &pairs.Report{Culprits: []pairs.Culprit{{Verdict: v, Kind: kind, Nodes: []string{node}}}}
+	flagged := func(v record.Verdict, kind pairs.Kind) change {
+		return func(_ *Input, r *Report) {
+			c := pairs.Culprit{Verdict: v, Kind: kind, Nodes: []string{"a"}, GBps: 30, Want: 45}
+			r.Nodes[0].Findings[1] = PairFindings(nil, &pairs.Report{Culprits: []pairs.Culprit{c}})[0]
+			r.Nodes[0].Findings[1].ID, r.Nodes[0].Findings[1].Subject = findingid.NCCL, pairsStage
 		}
 	}
 	with := func(f fit) change { return func(_ *Input, r *Report) { r.fit = map[string]fit{"a": f} } }
@@ -45,25 +47,26 @@ func TestWhatKeepsANodeFromPassing(t *testing.T) {
 	expect("a missing test", open+"own", warn, lacks(false), with(otherType))
 	expect("an incomplete stage goes first", open+"second", pass, lacks(false), cut)
 	expect("but not on a skipped node", open+"own", record.Unknown, lacks(true), cut)
-	expect("an unknown node has its reason", "unknown unverified", record.Unknown, lacks(false))
 	expect("a failure stays", "fail unverified", record.Fail, lacks(true))
 	expect("wrong data", open+"set", pass, set(record.Fail, findingid.Data))
 	expect("a failed soak", open+"set", pass, set(record.Fail, findingid.Soak))
 	expect("a warning of the soak", passed, pass, set(warn, findingid.Soak))
 	expect("a limit of the set", passed, pass, set(record.Fail, findingid.Limit))
-	expect("a suspected node", open+pairsStage, pass, flagged(warn, pairs.Node, "a"))
-	expect("a suspected port", open+pairsStage, pass, flagged(warn, pairs.Port, "a"))
-	expect("a suspected path", passed, pass, flagged(warn, pairs.Path, "a"))
-	expect("another node's port", passed, pass, flagged(warn, pairs.Port, "b"))
-	expect("a port without a verdict", passed, pass, flagged(record.Unknown, pairs.Port, "a"))
+	expect("a suspected node", open+pairsStage, pass, flagged(warn, pairs.Node))
+	expect("a suspected port", open+pairsStage, pass, flagged(warn, pairs.Port))
+	expect("a suspected leaf", open+pairsStage, pass, flagged(warn, pairs.Leaf))
+	expect("a suspected path", "warn passed", pass, flagged(warn, pairs.Path))
+	expect("a slow port without a verdict", "unknown unverified", pass, flagged(record.Unknown, pairs.Port))
+	expect("one of several suspects", "unknown unverified", pass, flagged(warn, pairs.Undecided))
 	expect("unusable devices", open+DeviceStage, pass, with(unusableDevices))
 	expect("another type", open+"profile", pass, with(otherType))
 }
 
 func TestMissingTestKeepsItsReasonAndRemedy(t *testing.T) {
-	r := &Report{Nodes: []NodeReport{{Node: "a", Verdict: record.Pass}, {Node: "b", Verdict: record.Pass}}}
+	passed := []record.Finding{{Verdict: record.Pass}}
+	r := &Report{Nodes: []NodeReport{{Node: "a", Findings: passed}, {Node: "b", Findings: passed}}}
 	(&Input{Untested: map[string]Untested{"b": {Test: "test", Why: "why", Remedy: "fix"}}}).decide(r, nil)
-	f := r.Nodes[1].Findings[0]
+	f := r.Nodes[1].Findings[1]
 	expectValues(t, "pu unknown b test why fix", statusLetters(r), r.Verdict, f.Node, f.Subject, f.Got, f.Remedy)
 }
 

@@ -27,8 +27,9 @@
 //
 // 3. Nodes get their verdict and status:
 //
-//	decide.go            who passes; partners.go sets aside the partners of --only
-//	status.go            who failed, and who is only unverified; blame.go says which fault is a node's own
+//	status.go            statusOf, which gives the status in all commands; blame.go and census.go say which fault is a node's own
+//	decide.go            its evidence in an acceptance, with missing.go; partners.go sets aside the partners of --only
+//	check_status.go      its evidence in busbw check
 //	exclude.go           whom later stages leave out
 //
 // 4. The conclusion:

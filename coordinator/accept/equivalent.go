@@ -76,8 +76,9 @@ func (in *Input) perftestOfPair(c *pairs.Culprit) []record.NodeCommand {
 	case pairs.All:
 		ends = in.Table.Nodes
 	case pairs.Port, pairs.Node, pairs.Leaf, pairs.Uplink:
-		if i := slices.IndexFunc(in.Pairs.Good, func(n string) bool { return !slices.Contains(c.Nodes, n) }); i >= 0 && len(c.Nodes) > 0 {
-			ends = []string{c.Nodes[0], in.Pairs.Good[i]}
+		good := in.Pairs.Good()
+		if i := slices.IndexFunc(good, func(n string) bool { return !slices.Contains(c.Nodes, n) }); i >= 0 && len(c.Nodes) > 0 {
+			ends = []string{c.Nodes[0], good[i]}
 		}
 	}
 	x := in.index()

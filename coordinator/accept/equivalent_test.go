@@ -40,7 +40,7 @@ func TestPerftestGetsTheConnectionOfItsNode(t *testing.T) {
 
 func TestPerftestRepeatsTheSlowDirectionAndRail(t *testing.T) {
 	a, ab := []string{"a"}, []string{"a", "b"}
-	in := Input{Table: &pairs.Table{Nodes: strings.Fields("c a b")}, Pairs: &pairs.Report{Good: strings.Fields("b c")}, indexed: &index{
+	in := Input{Table: &pairs.Table{Nodes: strings.Fields("c a b")}, Pairs: &pairs.Report{Cleared: strings.Fields("b c")}, indexed: &index{
 		pairKind: pairs.TestKind{Streamed: true},
 		ports:    map[string][]string{"a": {"a0:1", "a1:1"}, "b": {"b0:1", "b1:1"}, "c": {"c0:1"}},
 	}}

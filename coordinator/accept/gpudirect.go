@@ -65,7 +65,7 @@ func (in *Input) gpuMemoryFindings() (out []record.Finding) {
 	}
 	for _, f := range pairs.GPUFaults(in.Results) {
 		// A stream's error may be listed for both of its ends.
-		if f.Node >= len(in.Table.Nodes) || in.Pairs != nil && slices.Contains(in.Pairs.Good, in.Table.Nodes[f.Node]) {
+		if f.Node >= len(in.Table.Nodes) || in.Pairs != nil && slices.Contains(in.Pairs.Good(), in.Table.Nodes[f.Node]) {
 			continue
 		}
 		node := in.Table.Nodes[f.Node]

@@ -104,7 +104,7 @@ func TestPortWithoutGPUMemoryFailsOnlyItsNode(t *testing.T) {
 
 func TestFindingsOfPortsWithoutGPUMemory(t *testing.T) {
 	in := pairedInput()
-	in.Pairs.Good, in.Results[0].Pairs = []string{"b"}, []record.Pair{{B: 1}}
+	in.Pairs.Cleared, in.Results[0].Pairs = []string{"b"}, []record.Pair{{B: 1}}
 	in.Results[0].PortFaults = []record.PortFault{{Node: 5}, {Node: 1, Error: "Z"}, {Node: 4, Rail: 2, Error: "X"}, {Rail: 3, Error: "Y"}}
 	outline := func() (got []any) {
 		for _, f := range in.gpuMemoryFindings() {

@@ -30,7 +30,7 @@ func TestFailureWithoutACulprit(t *testing.T) {
 	}
 }
 
-// A node with a suspected part neither passes nor fails. A suspected path is not its part.
+// A node with a suspected part neither passes nor fails. A suspected path is not its part, but the cluster is not signed.
 func TestSuspectedNodeDoesNotPass(t *testing.T) {
 	for kind, want := range map[pairs.Kind]string{pairs.Node: "pupppp", pairs.Port: "pupppp", pairs.Path: "pppppp"} {
 		in := cluster(6, 2, nil, nil)
@@ -40,7 +40,7 @@ func TestSuspectedNodeDoesNotPass(t *testing.T) {
 			suspect.Nodes = []string{"n1", "n2"}
 		}
 		in.Pairs.Culprits = []pairs.Culprit{suspect}
-		if r := Judge(in); statusLetters(r) != want || r.OK() != (kind == pairs.Path) {
+		if r := Judge(in); statusLetters(r) != want || r.OK() {
 			t.Errorf("a suspected %s: %s, and the set is %s; want %s", kind, statusLetters(r), r.Verdict, want)
 		}
 	}

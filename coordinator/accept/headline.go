@@ -59,8 +59,10 @@ func (r *Report) summary() string {
 	if len(unknown) > 0 {
 		clauses = append(clauses, formatUnverified(unknown, total, "node"))
 	}
-	switch {
+	switch miss := r.openMiss(); {
 	case len(clauses) > 0:
+	case miss != nil:
+		clauses = []string{formatAll(total, "node") + " passed, but the network " + notVerified + ": " + textfmt.OneLine(miss.Subject)}
 	case total == 0:
 		clauses = []string{"no node was tested"}
 	case r.Verdict == record.Warn && r.Coverage == nil:

@@ -50,6 +50,7 @@ type Input struct {
 	Count                      int      // --nodes; 0 if it was not given
 	OtherWorkers               []string // those that were present, and are not among Nodes
 	LostHosts                  []string // those whose worker is dead, and that are not among Nodes
+	HasMinimum                 bool     // --min or --min-both was given
 	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
 
 	Interfaces  []string // phrases that name those of the pair tests, if they used TCP
@@ -62,7 +63,7 @@ type Input struct {
 
 	NCCLError record.ErrorCause // the known cause of the first error of NCCL that ended a stage
 
-	Untested   map[string]Untested // by node, if a stage was completed without it
+	Untested   map[string]Untested // by node, if a stage was completed without it; see evidence.missing
 	HostMemory bool                // tests in GPU memory were waived
 	SoakLoad   time.Duration       // the time under load that each node of the soak has had; 0: none
 	beforeSoak map[string]int      // see BeginSoak
@@ -97,9 +98,8 @@ type Report struct {
 	record.Details
 	Screen *Screen `json:"screen,omitempty"` // only in a file; absent in those of release 0.7 and earlier
 
-	otherDiagnoses []Diagnosis     // diagnoses that belong to no culprit of the pair tests
-	unpaired       map[string]bool // nodes for which the pair tests gave no finding of their own
-	fit            map[string]fit  // by node
+	otherDiagnoses []Diagnosis    // diagnoses that belong to no culprit of the pair tests
+	fit            map[string]fit // by node
 	shared         sharing
 	advice         advice
 	showsLineRate  bool     // the screen has the share of the line rate
@@ -141,14 +141,11 @@ func (in *Input) fallbackReport(err error) *Report {
 		r.Profile = in.Profile.Name
 	}
 	for _, n := range in.Nodes {
-		nr := NodeReport{Node: n, Verdict: record.Unknown, Findings: []record.Finding{}}
+		nr := NodeReport{Node: n, Findings: []record.Finding{}}
 		for _, f := range in.Findings {
 			if f.Node == n {
 				nr.Findings = append(nr.Findings, f)
 			}
-		}
-		if nodeVerdict(nr.Findings) == record.Fail {
-			nr.Verdict = record.Fail
 		}
 		r.Nodes = append(r.Nodes, nr)
 	}
@@ -162,7 +159,7 @@ func (in *Input) fallbackReport(err error) *Report {
 }
 
 func (in *Input) judge() *Report {
-	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, unpaired: map[string]bool{}, fit: in.fits()}
+	r := &Report{Stages: in.Stages, SetupFault: in.SetupFault, fit: in.fits()}
 	devices := in.index().devices
 	in.blocks = JudgeBlocks(*in)
 	limits, tests := in.forProfile().Findings(), in.testFindings()
@@ -185,12 +182,7 @@ func (in *Input) judge() *Report {
 		}
 	}
 	for _, n := range in.Nodes {
-		nr := NodeReport{Node: n, Findings: slices.Clip(byNode[n])} // workers may share a name
-		unpaired := in.unpairedFindings(n, nr.Findings)
-		r.unpaired[n] = len(unpaired) > 0
-		nr.Findings = append(nr.Findings, unpaired...)
-		nr.Verdict = nodeVerdict(nr.Findings)
-		r.Nodes = append(r.Nodes, nr)
+		r.Nodes = append(r.Nodes, NodeReport{Node: n, Findings: slices.Clip(byNode[n])}) // workers may share a name
 	}
 	r.setPartnersAside(in.Partners)
 	in.decide(r, faults)
@@ -225,24 +217,6 @@ func (in *Input) fabricFindings() []record.Finding {
 		return nil
 	}
 	return in.Pairs.Fabric
-}
-
-// nodeVerdict returns the verdict of a node's findings. Any failure fails it. It is unknown if nothing passed, its pair
-// tests were inconclusive, or a test broke off. Other unknown findings do not outweigh what passed.
-func nodeVerdict(fs []record.Finding) record.Verdict {
-	has := map[record.Verdict]bool{}
-	for _, f := range fs {
-		has[f.Verdict] = true
-	}
-	switch {
-	case has[record.Fail]:
-		return record.Fail
-	case !has[record.Pass], pairsInconclusive(fs), slices.ContainsFunc(fs, BrokeOff):
-		return record.Unknown
-	case has[record.Warn]:
-		return record.Warn
-	}
-	return record.Pass
 }
 
 // BrokeOff reports whether a finding is about a test that broke off, through the fault of no known node.
@@ -299,7 +273,7 @@ func PairFindings(nodes []string, r *pairs.Report) (out []record.Finding) {
 				case c.Kind == pairs.Undecided:
 					g.Verdict = record.Unknown // one of several candidates
 				case c.Kind == pairs.Path:
-					g.Verdict = record.Warn // both ends are fast with other partners
+					g.Verdict, g.Measured.OfPaths = record.Warn, true // both ends are fast with other partners
 				}
 				out = append(out, g)
 			}
@@ -326,7 +300,7 @@ func PairFindings(nodes []string, r *pairs.Report) (out []record.Finding) {
 		out = append(out, record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: n,
 			Subject: "bandwidth to other nodes", Got: r.Busy.String(), Remedy: conclusion.BusyCPURemedy})
 	}
-	for _, n := range r.Good {
+	for _, n := range r.Good() {
 		f := record.Finding{ID: findingid.Pairs, Verdict: record.Pass, Node: n, Subject: "all rails, with every partner"}
 		if len(r.Levels) > 0 {
 			lv := r.Levels[0]
@@ -364,38 +338,6 @@ const DeviceStage = "devices of each node"
 
 // pairsStage is the name of the stage that tests each node's network.
 const pairsStage = "pairs"
-
-// unpairedFindings returns an unknown finding for a node that the pair tests neither passed nor flagged. It returns
-// nil if the stage did not apply.
-func (in *Input) unpairedFindings(node string, fs []record.Finding) (out []record.Finding) {
-	for _, s := range in.Stages {
-		if s.Name != pairsStage || s.NA || in.Untested[node].Skipped ||
-			slices.ContainsFunc(fs, func(f record.Finding) bool { return f.ID == findingid.Pairs || f.Verdict == record.Fail }) {
-			continue
-		}
-		f := record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: node, Subject: "bandwidth to other nodes",
-			Got: "neither cleared nor shown to be slow", Want: "the bandwidth of the other nodes, or a limit",
-			Remedy: "specify a profile or --min, and measure longer (--time) when nothing else runs"}
-		if !s.Ran {
-			f.Got = "not completed: " + cmp.Or(s.Why, "reason unknown")
-		} else if in.Pairs != nil {
-			f.Got = cmp.Or(in.Pairs.Doubt, "not all of its ports were fast with a healthy partner")
-			if in.Pairs.HasOtherTraffic {
-				f.Remedy = pairs.TrafficRemedy
-			}
-		}
-		out = append(out, f)
-	}
-	return out
-}
-
-// pairsInconclusive reports whether the pair tests left a node unknown and did not pass it.
-func pairsInconclusive(fs []record.Finding) bool {
-	has := func(v record.Verdict) bool {
-		return slices.ContainsFunc(fs, func(f record.Finding) bool { return f.ID == findingid.Pairs && f.Verdict == v })
-	}
-	return has(record.Unknown) && !has(record.Pass)
-}
 
 // hasSkippedStage reports whether an applicable stage did not run.
 func (r *Report) hasSkippedStage() bool {
@@ -455,11 +397,7 @@ func (r *Report) gapsOf(unknown []record.Finding) (out []string) {
 // repeatsStage reports whether a finding only states that a stage was not completed, which the line of that stage
 // reports once for all nodes.
 func (r *Report) repeatsStage(f record.Finding) bool {
-	if f.ID == findingid.RequiredTest {
-		return r.hasSkippedStage()
-	}
-	skipped := slices.ContainsFunc(r.Stages, func(s Stage) bool { return s.Name == pairsStage && !s.Ran })
-	return skipped && f.ID == findingid.Pairs && r.unpaired[f.Node]
+	return f.ID == findingid.RequiredTest && r.hasSkippedStage()
 }
 
 // Quarantined returns the nodes that failed. Unlike Failing, it excludes those whose verdict is unknown.

@@ -40,7 +40,11 @@ func cluster(nodes, rails int, slow map[port]float64, latency map[port]float64) 
 			}
 		}
 	}
-	in.Pairs, _ = pairs.Judge(in.Table, pairs.Limits{})
+	var reference pairs.Limits
+	if nodes >= ComparedNodes { // fewer stay unverified
+		reference.LineGBps = 50
+	}
+	in.Pairs, _ = pairs.Judge(in.Table, reference)
 	return in
 }
 
@@ -113,9 +117,9 @@ func TestGaps(t *testing.T) {
 		{"one rank each", func(in *Input) { in.Stages[1] = Stage{Name: "each node by itself", NA: true, Why: "one rank"} }, record.Pass, 6, ""},
 		{"no time for collectives", func(in *Input) { in.Stages[3] = Stage{Name: "collectives", Why: "no time"} }, record.Unknown, 0, "collectives: no time"},
 		{"no pairs", func(in *Input) { in.Pairs, in.Stages[2] = nil, Stage{Name: "pairs", Why: "no time"} }, record.Unknown, 0, "pairs: no time"},
-		{"scatter", func(in *Input) { in.Pairs.Good, in.Pairs.Doubt = nil, "the figures scatter too much" }, record.Unknown, 0, "scatter too much"},
+		{"scatter", func(in *Input) { in.Pairs.Cleared, in.Pairs.Doubt = nil, "the figures scatter too much" }, record.Unknown, 0, "scatter too much"},
 		{"undecided", func(in *Input) {
-			in.Pairs.Good = in.Pairs.Good[2:]
+			in.Pairs.Cleared = in.Pairs.Good()[2:]
 			in.Pairs.Culprits = []pairs.Culprit{{Kind: pairs.Undecided, Nodes: []string{"n0", "n1"}, Verdict: record.Warn, GBps: 2.26, Want: 3}}
 		}, record.Unknown, 4, "undecided n0 or n1: 2.26 GB/s one way (2 nodes)"},
 		{"a check could not read", func(in *Input) {
@@ -231,7 +235,7 @@ func TestVerdictOfANodeFromItsFindings(t *testing.T) {
 	for findings, want := range map[string]string{
 		"": "unknown", "check:warn": "unknown", "check:fail": "fail", "check:pass check:warn": "warn",
 		"check:pass check:unknown check:n/a": "pass", "check:pass check:fail pairs:unknown": "fail",
-		"check:pass check:warn pairs:unknown": "unknown", "pairs:pass pairs:unknown": "pass",
+		"check:pass check:warn pairs:unknown": "unknown", "pairs:pass pairs:unknown": "unknown",
 		"check:pass launch:unknown": "unknown", "check:pass launch:warn": "warn",
 	} {
 		var found []record.Finding
@@ -239,7 +243,9 @@ func TestVerdictOfANodeFromItsFindings(t *testing.T) {
 			id, verdict, _ := strings.Cut(word, ":")
 			found = append(found, record.Finding{ID: ids[id], Verdict: record.Verdict(verdict)})
 		}
-		expectThat(t, findings, want, nodeVerdict(found))
+		n := NodeReport{Findings: found}
+		n.setStatus(statusOf(evidenceIn(found)))
+		expectThat(t, findings, want, n.Verdict)
 	}
 }
 
@@ -257,7 +263,7 @@ func TestReportSortsTheEvidenceByNode(t *testing.T) {
 	expectThat(t, "verdicts", "fail pfp [n1 n3]", r.Verdict, statusLetters(r), r.Quarantined())
 
 	r = in.fallbackReport(errors.New("panic"))
-	expectThat(t, "after a panic, only checks count", "[n0:pass n1:pass n1:fail n2:pass]", valuesOf(r.Findings()))
+	expectThat(t, "after a panic, only checks count", "[n0:pass n0:unknown n1:pass n1:fail n2:pass n2:unknown]", valuesOf(r.Findings()))
 	expectThat(t, "and no node passes", "site fail fail ufu [n1 n3] 2 1",
 		r.Profile, r.Verdict, r.Conclusion.Verdict, statusLetters(r), r.Quarantined(), len(r.Stages), len(r.Causes))
 	damaged := in
@@ -273,7 +279,7 @@ func TestNodesOfPairFindings(t *testing.T) {
 	fabric := []record.Finding{{ID: findingid.Pairs, Verdict: record.Warn}}
 	in := Input{Nodes: []string{"a", "b", "c"}}
 	expectThat(t, "no pair tests", "[] []", in.pairFindings(), in.fabricFindings())
-	in.Pairs = &pairs.Report{Fabric: fabric, Unmeasured: []string{"b"}, Good: []string{"a", "c"}}
+	in.Pairs = &pairs.Report{Fabric: fabric, Unmeasured: []string{"b"}, Cleared: []string{"a", "c"}}
 	expectThat(t, "no culprit", ":warn b:unknown a:pass c:pass [:warn]",
 		foundAs(findingid.Pairs, in.pairFindings()...), valuesOf(in.fabricFindings()))
 	blamed := func(kind pairs.Kind, nodes ...string) (out []any) {
@@ -298,22 +304,21 @@ func TestResultsThatAreNotValid(t *testing.T) {
 	expectThat(t, "wrong data fails", ":fail :fail", foundAs(findingid.Data, found[1:]...))
 }
 
-func TestNodeThatThePairsDidNotJudge(t *testing.T) {
+func TestNodeThatThePairsDidNotClear(t *testing.T) {
 	ran := Stage{Name: pairsStage, Ran: true}
 	for _, c := range []struct {
-		rule, node, want string
-		stage            Stage
-		has              record.Finding
+		rule, want string
+		stage      Stage
+		has        record.Finding
 	}{
-		{"the stage ran", "a", "a:unknown", ran, record.Finding{Verdict: record.Warn}},
-		{"it did not run", "a", "a:unknown", Stage{Name: pairsStage}, record.Finding{}},
-		{"it does not apply", "a", "", Stage{Name: pairsStage, NA: true}, record.Finding{}},
-		{"the node was skipped", "skipped", "", ran, record.Finding{}},
-		{"it was judged", "a", "", ran, record.Finding{ID: findingid.Pairs}},
-		{"it has failed anyway", "a", "", ran, record.Finding{Verdict: record.Fail}},
+		{"the stage ran", "a:unknown", ran, record.Finding{Verdict: record.Pass}},
+		{"it does not apply", "", Stage{Name: pairsStage, NA: true}, record.Finding{}},
+		{"it was cleared", "", ran, record.Finding{ID: findingid.Pairs, Verdict: record.Pass}},
+		{"it is only the end of a slow path", "a:unknown", ran, record.Finding{ID: findingid.Pairs, Verdict: record.Warn}},
 	} {
-		in := Input{Stages: []Stage{{Name: DeviceStage}, c.stage}, Untested: map[string]Untested{"skipped": {Skipped: true}}}
-		expectThat(t, c.rule, c.want, foundAs(findingid.Pairs, in.unpairedFindings(c.node, []record.Finding{c.has})...))
+		in := Input{Stages: []Stage{c.stage}}
+		missing := in.missingTests(new(Report), nil)(&NodeReport{Node: "a", Findings: []record.Finding{c.has}})
+		expectThat(t, c.rule, c.want, foundAs(findingid.Pairs, missing...))
 	}
 }
 
@@ -332,13 +337,9 @@ func TestNumberOfGaps(t *testing.T) {
 		{"one of them does not apply", "1", []Stage{{Why: "x", NA: true}, {Why: "x"}, {Ran: true}}, nil},
 		{"a required test", "1", nil, unknown("a", findingid.RequiredTest)},
 		{"a required test repeats its stage", "2", []Stage{{}}, append(unknown("a", findingid.RequiredTest), unknown("a", "x")...)},
-		{"an unpaired node repeats its stage", "1", []Stage{{Name: pairsStage}}, unknown("a", findingid.Pairs)},
-		{"a paired node does not", "2", []Stage{{Name: pairsStage}}, unknown("b", findingid.Pairs)},
-		{"nor does another finding", "2", []Stage{{Name: pairsStage}}, unknown("a", "x")},
-		{"nor if the pairs ran", "2", []Stage{{}, {Name: pairsStage, Ran: true}}, unknown("a", findingid.Pairs)},
 		{"equal findings are one", "2", nil, slices.Concat(unknown("a", "x"), unknown("a", "y"), unknown("b", "x"))},
 	} {
-		r := Report{Stages: c.stages, Set: c.found, unpaired: map[string]bool{"a": true}}
+		r := Report{Stages: c.stages, Set: c.found}
 		expectThat(t, c.rule, c.want, len(r.gaps()))
 	}
 	r := Report{Set: slices.Concat(unknown("a", "x"), unknown("a", "y"), unknown("b", "x"))}

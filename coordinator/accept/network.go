@@ -19,9 +19,15 @@ import (
 type NetworkTest struct {
 	Results []record.Result // of one size, on blocks of two trays and on racks; only those that used the network
 	Wrong   []record.Result // with wrong data
+	Trays   []string        // that took part
 	Error   string          // why it did not finish
 	Remedy  string          // for Error, if its cause is known
 	Skipped string          // why it had too few trays, which other findings explain
+}
+
+// remedy returns what to do about the Error.
+func (t *NetworkTest) remedy() string {
+	return cmp.Or(t.Remedy, "no tray is blamed; to reproduce it, use busbw run --engine nccl --op all_gather with "+profile.MNNVLVariable+"=0")
 }
 
 const networkSubject = "NCCL over the network"
@@ -173,11 +179,6 @@ func (in *Input) unjudgedOverNVLink() (out []record.Finding) {
 func (in *Input) networkFindings() (out []record.Finding) {
 	for i := range in.Network.Wrong {
 		out = append(out, wrongDataFindings(&in.Network.Wrong[i], networkSubject)...)
-	}
-	if in.Network.Error != "" && len(in.Network.Wrong) == 0 {
-		reproduce := "no tray is blamed; to reproduce it, use busbw run --engine nccl --op all_gather with " + profile.MNNVLVariable + "=0"
-		out = append(out, record.Finding{ID: findingid.Collective, Verdict: record.Warn, Subject: networkSubject,
-			Got: "not examined: " + in.Network.Error, Remedy: cmp.Or(in.Network.Remedy, reproduce)})
 	}
 	for _, peers := range in.networkSizes() {
 		out = slices.Concat(out, peers.trayFindings(), peers.blockFindings())

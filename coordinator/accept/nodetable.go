@@ -23,7 +23,7 @@ func (in *Input) nodeTable(r *Report) *record.NodeTable {
 	ports := in.slowestPorts()
 	for _, n := range r.Nodes {
 		row := record.NodeRow{Node: n.Node, Verdict: n.Verdict}
-		inconclusive := pairsInconclusive(n.Findings) || in.Pairs.HoldsBack(n.Node)
+		inconclusive := slices.ContainsFunc(n.Findings, isOpenPairTest) || in.Pairs.Suspects(n.Node) || in.lacksReference(n.Node)
 		for i := range ports[n.Node] {
 			if f := &ports[n.Node][i]; f.Verdict == record.Pass && inconclusive {
 				f.Verdict = record.Unknown

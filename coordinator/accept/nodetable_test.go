@@ -34,7 +34,7 @@ func TestPortColumnAgreesWithTheVerdict(t *testing.T) {
 			s.Value *= 1 - noise*random.Float64()
 		}
 		var err error
-		if in.Pairs, err = pairs.Judge(in.Table, pairs.Limits{}); err != nil {
+		if in.Pairs, err = pairs.Judge(in.Table, pairs.Limits{GBps: float64(seed % 3)}); err != nil {
 			t.Fatal(err)
 		}
 		in.Stages = []Stage{{Name: pairsStage, Ran: true}}
@@ -117,13 +117,13 @@ func TestCellOfTheSlowestPort(t *testing.T) {
 		return culprits{{Kind: k, Nodes: []string{node}, Verdict: v, GBps: gbps, Rails: rails}}
 	}
 	const fail, warn = record.Fail, record.Warn
-	met, missed := pairs.Level{Slow: 30, Absolute: 30}, pairs.Level{Slow: 31, Relative: true}
+	met, missed := pairs.Level{Slow: 30, Absolute: 30}, pairs.Level{Slow: 31, Absolute: 1, Relative: true}
 	for name, c := range map[string]struct {
 		level    pairs.Level
 		culprits culprits
 		want     string // value, limit, verdict, part, whether the limit is relative
 	}{
-		"no limit":           {pairs.Level{Slow: 40}, nil, "30 0 pass rail 1 false"},
+		"no limit":           {pairs.Level{Slow: 40}, nil, "30 0 unknown rail 1 false"},
 		"at the limit":       {met, of(pairs.Port, "b", fail, 20), "30 30 pass rail 1 false"},
 		"slow, but no blame": {missed, of(pairs.Path, "a", fail, 20), "30 31 unknown rail 1 true"},
 		"fast, but suspect":  {met, of(pairs.Port, "a", warn, 20), "30 30 unknown rail 1 false"},

@@ -12,6 +12,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
@@ -50,41 +51,31 @@ func ConcludePairs(in Input) conclusion.Conclusion {
 func (in *Input) concludeTable() conclusion.Conclusion {
 	r := in.Pairs
 	c := in.baseConclusion(r.Verdict())
-	good, all := slices.Clone(r.Good), slices.Clone(in.Table.Nodes)
+	nodes := in.pairStatuses()
 	var failed []NodeReport // for other reasons than pair bandwidth
-	var broken []record.Finding
 	for _, f := range in.Findings {
-		if BrokeOff(f) {
-			good, broken = slices.DeleteFunc(good, func(n string) bool { return n == f.Node }), append(broken, f)
-			if all = textfmt.AppendUnique(all, f.Node); c.Verdict != record.Fail {
-				c.Verdict = record.Unknown
-			}
-		}
-		if f.Verdict == record.Fail {
-			c.Verdict = record.Fail
-			if isFailedRun(f) {
-				continue
-			}
-			good = slices.DeleteFunc(good, func(n string) bool { return n == f.Node })
-			if !slices.Contains(all, f.Node) { // it never took part
-				all = append(all, f.Node)
-			}
+		if f.Verdict == record.Fail && !isFailedRun(f) {
 			failed = append(failed, NodeReport{Node: f.Node, Verdict: f.Verdict, Findings: []record.Finding{f}})
 		}
+	}
+	broken := sliceutil.Filter(in.Findings, BrokeOff)
+	allPassed := sliceutil.All(nodes, func(n NodeReport) bool { return n.Status == Passed })
+	switch {
+	case record.Worst(in.Findings) == record.Fail:
+		c.Verdict = record.Fail
+	case c.Verdict != record.Fail && (len(broken) > 0 || !allPassed && !r.Found()):
+		c.Verdict = record.Unknown
 	}
 	noun := "node"
 	if in.Table.GPUs {
 		noun = "GPU"
-	}
-	if in.Table.Host {
-		all = all[1:]
 	}
 	if in.Table.Corrupt() {
 		c.Nodes, c.Data = "FAIL: a copy was corrupt; the test does not show on which GPU", "FAILED: wrong data in a copy"+speedsInvalid
 		c.Propose(conclusion.StepWrongData, "busbw check  # on that node: ACS, the IOMMU, ECC and Xid errors")
 		return c
 	}
-	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + in.pairSummary(c.Verdict, noun, good, all)
+	c.Nodes = strings.ToUpper(string(c.Verdict)) + ": " + in.pairSummary(c.Verdict, noun, nodes)
 	retest := in.newRetester(failed, nil)
 	var next string
 	if causes := namedCauses(in.causes(in.explainPairs())); len(causes) > 0 {
@@ -99,7 +90,7 @@ func (in *Input) concludeTable() conclusion.Conclusion {
 		c.Behind = "unknown: " + in.withUnconfirmedNode(cmp.Or(r.Doubt, "these measurements neither flag nor clear any part"))
 		followUp := in.followUp(record.PairsVerb)
 		next = followUp.next()
-		if len(good) == len(all) && len(r.Culprits) > 0 {
+		if allPassed && len(r.Culprits) > 0 {
 			if cu := &r.Culprits[0]; cu.GPUs && cu.Kind == pairs.Uplink {
 				c.Behind = textfmt.OneLine(fmt.Sprintf("%s GB/s between %s: normal across sockets or bridges, a fault with NVSwitches",
 					textfmt.PreciseRate(cu.GBps), cu.Leaf))
@@ -137,18 +128,32 @@ func (in *Input) openPairs() (findings, next string) {
 // speedsInvalid follows every report of wrong data.
 const speedsInvalid = "; all speeds are invalid until that is fixed"
 
-// pairSummary states the verdict of a pair test. noun is "node" or "GPU", and good lists those of all that passed.
-func (in *Input) pairSummary(verdict record.Verdict, noun string, good, all []string) string {
+// pairSummary states the verdict of a pair test. noun is "node" or "GPU".
+func (in *Input) pairSummary(verdict record.Verdict, noun string, all []NodeReport) string {
 	if which := in.belowLimit(); which != "" && record.Worst(in.Findings) != record.Fail {
 		return fmt.Sprintf("%s pair is below the limit; no single %s is the cause", which, noun)
 	}
-	failed, suspected, unknown := in.classifyNotPassed(good, all)
+	var failed, notPassed, suspected, unknown []string
+	for _, n := range all {
+		switch {
+		case n.Status == Failed:
+			failed = append(failed, n.Node)
+		case n.Status == Passed:
+		case n.Verdict == record.Fail:
+			notPassed = append(notPassed, n.Node)
+		case n.Verdict == record.Warn:
+			suspected = append(suspected, n.Node)
+		default:
+			unknown = append(unknown, n.Node)
+		}
+	}
 	fabric := in.fabricFault()
 	paths := "a path between " + noun + "s"
 	var clauses []string
 	switch {
 	case len(failed) > 0:
 		clauses = append(clauses, formatShare(failed, len(all), noun, "failed"))
+	case len(notPassed) > 0:
 	case fabric != nil && fabric.Verdict == verdict:
 		clauses = append(clauses, fabricClause(fabric))
 	case verdict == record.Fail:
@@ -158,17 +163,20 @@ func (in *Input) pairSummary(verdict record.Verdict, noun string, good, all []st
 	case verdict == record.Unknown && len(suspected)+len(unknown) == 0:
 		clauses = append(clauses, paths+" "+notVerified)
 	}
+	if len(notPassed) > 0 {
+		clauses = append(clauses, formatShare(notPassed, len(all), noun, "did not pass"))
+	}
 	if len(suspected) > 0 {
 		clauses = append(clauses, formatShare(suspected, len(all), noun, "may be slow"))
 	}
 	if len(unknown) > 0 {
 		clause := formatUnverified(unknown, len(all), noun)
-		if len(good) == 0 && slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.Noisy && lv.Absolute == 0 }) {
+		if len(in.Pairs.Good()) == 0 && slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.Noisy && lv.Absolute == 0 }) {
 			clause += ": the measurements are too noisy"
 		}
 		clauses = append(clauses, clause)
 	}
-	if len(failed)+len(suspected)+len(unknown) == 0 && in.validationFailure() == "" {
+	if len(failed)+len(notPassed)+len(suspected)+len(unknown) == 0 && in.validationFailure() == "" {
 		clauses = append(clauses, formatAll(len(all), noun)+" passed")
 	}
 	if o := in.Pairs.Open; o != nil && verdict == record.Pass {
@@ -190,43 +198,46 @@ func fabricClause(f *record.Finding) string {
 	return "the pairs are far below the line rate"
 }
 
-// FailedNodes returns the nodes that the conclusion of a pair test names as failed.
-func (in *Input) FailedNodes() []string {
-	var failed []string
-	if in.belowLimit() == "" || record.Worst(in.Findings) == record.Fail {
-		failed, _, _ = in.classifyNotPassed(in.Pairs.Good, in.Table.Nodes)
-	}
-	for _, f := range in.Findings {
-		if f.Verdict == record.Fail && !isFailedRun(f) && f.Node != "" {
-			failed = textfmt.AppendUnique(failed, f.Node)
+// FailedNodes returns the nodes that a pair test has failed.
+func (in *Input) FailedNodes() (failed []string) {
+	for _, n := range in.pairStatuses() {
+		if n.Status == Failed {
+			failed = append(failed, n.Node)
 		}
 	}
 	return failed
 }
 
-// classifyNotPassed sorts the nodes of all that are not in good by their worst finding: fail, warn or any other.
-func (in *Input) classifyNotPassed(good, all []string) (failed, suspected, unknown []string) {
+// pairStatuses returns the nodes of a pair test, and those that it has lost, each with its status and the verdict of the reason.
+// Peers are evidence enough here, because nothing is signed.
+func (in *Input) pairStatuses() []NodeReport {
+	names := slices.Clone(in.Table.Nodes)
+	if in.Table.Host {
+		names = names[1:]
+	}
+	others := sliceutil.Filter(in.Findings, func(f record.Finding) bool { return f.Node != "" && !isFailedRun(f) })
+	for _, f := range others {
+		if f.Verdict == record.Fail || BrokeOff(f) { // it may never have taken part
+			names = textfmt.AppendUnique(names, f.Node)
+		}
+	}
 	byNode := map[string][]record.Finding{}
-	for _, f := range PairFindings(all, in.Pairs) {
+	for _, f := range slices.Concat(PairFindings(names, in.Pairs), others) {
 		byNode[f.Node] = append(byNode[f.Node], f)
 	}
-	for _, f := range in.Findings {
-		if f.Verdict == record.Fail && !isFailedRun(f) {
-			byNode[f.Node] = append(byNode[f.Node], f)
+	r := &Report{Nodes: sliceutil.Map(names, func(name string) NodeReport { return NodeReport{Node: name, Findings: byNode[name]} })}
+	own := in.takeCensus(r).ownFaults(in.explainPairs())
+	for _, n := range sliceutil.Pointers(r.Nodes) {
+		e := evidenceIn(n.Findings)
+		if e.ownFault = own[n.Node]; !slices.ContainsFunc(n.Findings, isPassedPairTest) {
+			e.missing = append(e.missing, in.uncleared(n.Node))
+		}
+		var reason *record.Finding
+		if n.Status, reason = statusOf(e); reason != nil {
+			n.Verdict = reason.Verdict
 		}
 	}
-	for _, n := range all {
-		switch worst := record.Worst(byNode[n]); {
-		case slices.Contains(good, n):
-		case worst == record.Fail:
-			failed = append(failed, n)
-		case worst == record.Warn:
-			suspected = append(suspected, n)
-		default:
-			unknown = append(unknown, n)
-		}
-	}
-	return failed, suspected, unknown
+	return r.Nodes
 }
 
 // belowLimit returns "every" or "the typical" if that pair is below the limit and no single part is flagged.
@@ -269,6 +280,9 @@ func (in *Input) followUp(verb string) advice {
 		slices.ContainsFunc(in.Pairs.Levels, func(lv pairs.Level) bool { return lv.TooFewNodes() })
 	if !areTooFew {
 		return advice{command: in.withLongerTests().command(verb) + "  # when nothing else runs"}
+	}
+	if verb == record.AcceptVerb {
+		return advice{remedy: MinimumRemedy}
 	}
 	if in.Profile == nil && in.JoinFlags != "" && pairs.KindOf(in.Results).Streamed {
 		return advice{command: in.command(verb) + " --profile " + profile.Auto}

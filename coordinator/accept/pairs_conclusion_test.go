@@ -39,7 +39,7 @@ func TestConcludePairs(t *testing.T) {
 			"read current_link_speed and current_link_width of the NIC and its upstream bridges, under load; then busbw pairs --join NODE --secret-file KEY --only n2"},
 		{"a node that could not be measured",
 			48, []record.Finding{{ID: "launch", Verdict: record.Fail, Node: "n9", Subject: "ranks", Got: "no memory", Remedy: "ulimit -l unlimited"}}, "--local 6x1",
-			"FAIL: 1 of 7 nodes failed (n9)", "n9: ranks: no memory", "ulimit -l unlimited; then busbw pairs --local 6x1 --only n9"},
+			"FAIL: 1 of 7 nodes did not pass (n9)", "n9: ranks: no memory", "ulimit -l unlimited; then busbw pairs --local 6x1 --only n9"},
 	} {
 		in := cluster(6, 2, map[port]float64{{2, 1}: c.slow}, nil)
 		in.JoinFlags, in.Findings = c.reach, c.findings
@@ -61,7 +61,7 @@ func TestConcludeLimits(t *testing.T) {
 		says, next, accepts string
 	}{
 		{"few, measured", "--local 4x1", 4, pairs.Limits{}, "UNKNOWN: none of 4 nodes could be verified",
-			addMin, addMin},
+			addMin, MinimumRemedy},
 		{"few, read", "", 4, pairs.Limits{}, "UNKNOWN: none of 4 nodes could be verified", addMin, ""},
 		{"few, and a limit", "--local 4x1", 4, pairs.Limits{GBps: 40}, "PASS: all 4 nodes passed", "", ""},
 		{"all below", "--local 6x1", 6, pairs.Limits{GBps: 90}, "FAIL: every pair is below the limit; no single node is the cause", "", ""},
@@ -73,7 +73,7 @@ func TestConcludeLimits(t *testing.T) {
 		if got.Nodes != c.says || c.next != "" && got.Next != c.next {
 			t.Errorf("%s: %+v, want\n%s\n%s", c.name, got, c.says, c.next)
 		}
-		if good := len(in.Pairs.Good); (good > 0) != (got.Verdict == record.Pass) {
+		if good := len(in.Pairs.Good()); (good > 0) != (got.Verdict == record.Pass) {
 			t.Errorf("%s: %d nodes are good, and the verdict is %s", c.name, good, got.Verdict)
 		}
 		if in.Stages = []Stage{{Name: "pairs", Ran: true}}; c.accepts != "" {
@@ -381,14 +381,6 @@ func TestVerdictOfPairsIncludesOtherFindings(t *testing.T) {
 		expectValues(t, want, c.Verdict, regexp.MustCompile(`n?\d+`).FindAllString(c.Nodes, -1))
 	}
 	expectValues(t, "fail", (&Input{OtherWrong: 1}).baseConclusion(record.Pass).Verdict)
-}
-
-func TestNodesThatDidNotPassAreSortedByTheirWorstFinding(t *testing.T) {
-	in := Input{Findings: findingsFrom("a:gpu-xid:fail c:gpu-xid:warn d:pairs:fail"),
-		Pairs: &pairs.Report{Culprits: []pairs.Culprit{{Kind: pairs.Node, Nodes: []string{"b"}, Verdict: record.Warn}}}}
-	failed, suspected, unknown := in.classifyNotPassed([]string{"e"}, strings.Fields("a b c d e"))
-	expectValues(t, "[a] [b] [c d]", failed, suspected, unknown)
-	expectValues(t, "[d:fail b:warn c:unknown a:pass]", valuesOf(worstFirst(findingsFrom("a::pass b::warn c::unknown d::fail"))))
 }
 
 func TestLargestAllReduceIsTheLastValidOne(t *testing.T) {

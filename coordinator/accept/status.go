@@ -1,15 +1,11 @@
 package accept
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
-	"busbw/reports/stats"
-	"busbw/reports/straggler"
 )
 
 // Status is what a scheduler should do with a node. Unlike a verdict, it blames a node only if no fault of the set-up
@@ -22,6 +18,72 @@ const (
 	Unverified Status = conclusion.UnverifiedStatus // it is not known to be healthy or faulty
 	Failed     Status = "failed"                    // it has a fault of its own
 )
+
+// evidence is all that the status of a node depends on. Code that knows a reason adds it here, and edits no status.
+type evidence struct {
+	// ownFault is a failure that only this node explains. All excuses are in census.ownFaults.
+	ownFault *record.Finding
+	// misses are failed checks, and results below their limit that no repeat or other partner has made good, whoever is to blame.
+	misses []record.Finding
+	// missing are required tests that did not finish, were not fair, or had no reference.
+	missing []record.Finding
+}
+
+// statusOf is the one place that gives a node its status, in accept, check and pairs. The reason is nil if it passes.
+func statusOf(e evidence) (status Status, reason *record.Finding) {
+	switch {
+	case e.ownFault != nil:
+		return Failed, e.ownFault
+	case len(e.misses) > 0:
+		return Unverified, &e.misses[0]
+	case len(e.missing) > 0:
+		return Unverified, &e.missing[0]
+	}
+	return Passed, nil
+}
+
+// evidenceIn returns the misses and the missing tests that the findings of a node show. Failures come first.
+func evidenceIn(findings []record.Finding) (e evidence) {
+	hasResult := false
+	for i := range findings {
+		f := &findings[i]
+		isOfPath := f.Verdict == record.Warn && f.Measured.OfPaths // both ends have reached the limit with other partners
+		switch {
+		case f.Verdict == record.Fail, isMiss(f) && !isOfPath:
+			e.misses = append(e.misses, *f)
+		case BrokeOff(*f), isOpenPairTest(*f), f.ID == findingid.RequiredTest && f.Verdict == record.Unknown:
+			e.missing = append(e.missing, *f)
+		}
+		hasResult = hasResult || f.Verdict == record.Pass || f.Verdict == record.Fail
+	}
+	if !hasResult {
+		e.missing = append(e.missing, nothingPassed(findings))
+	}
+	e.misses = worstFirst(e.misses)
+	return e
+}
+
+// nothingPassed returns the reason of a node without a result: its first unknown finding, if it has one.
+func nothingPassed(findings []record.Finding) record.Finding {
+	if i := slices.IndexFunc(findings, func(f record.Finding) bool { return f.Verdict == record.Unknown }); i >= 0 {
+		return findings[i]
+	}
+	return *Untested{Test: "all tests", Why: "nothing was measured"}.of("")
+}
+
+// isMiss reports whether a finding has a result that is worse than its limit. Its verdict only says how sure the cause is.
+func isMiss(f *record.Finding) bool {
+	m := f.Measured
+	return f.Verdict != record.Pass && f.Verdict != record.NA && hasValue(m) && m.Limit > 0 && rateOf(m) < limitOf(m)
+}
+
+func isPassedPairTest(f record.Finding) bool {
+	return f.ID == findingid.Pairs && f.Verdict == record.Pass
+}
+
+func isOpenPairTest(f record.Finding) bool {
+	return f.ID == findingid.Pairs && f.Verdict == record.Unknown
+}
 
 // NodeStatus is the status of a node, under the full name of its worker.
 type NodeStatus struct {
@@ -43,140 +105,6 @@ func (r *Report) Statuses() (out []NodeStatus) {
 			out = append(out, NodeStatus{Node: n.Node, Status: n.Status})
 		case slices.Index(order, n.Status) > slices.Index(order, out[at].Status):
 			out[at].Status = n.Status
-		}
-	}
-	return out
-}
-
-// A symptom is a failure that may have one cause on all nodes that show it.
-type symptom struct{ id, port, state string }
-
-func symptomOf(f *record.Finding) symptom {
-	state := cmp.Or(f.State, f.Got) // workers of earlier releases send only the texts
-	switch {
-	case f.ID != findingid.RDMAPortState:
-		return symptom{id: f.ID}
-	case strings.HasPrefix(state, record.PortInit): // one subnet manager serves all ports
-		return symptom{id: f.ID, state: state}
-	}
-	return symptom{f.ID, cmp.Or(f.Device.String(), f.Subject), state}
-}
-
-// A group is a set of nodes that are compared with each other.
-type group struct {
-	nodes    int
-	failures map[string]int // nodes by the id of a failed finding
-}
-
-func (g *group) add(failed map[string]bool) {
-	if g.nodes++; g.failures == nil {
-		g.failures = map[string]int{}
-	}
-	for id := range failed {
-		g.failures[id]++
-	}
-}
-
-// isRare reports whether at most half of the nodes have the failure. The share is our choice.
-func (g *group) isRare(id string) bool { return 2*g.failures[id] <= g.nodes }
-
-// A census counts how the nodes of a report fared.
-type census struct {
-	tested   group // nodes whose worker answered
-	ofType   group // those of the profile's type
-	measured int   // those whose devices could be used
-
-	shared     *sharing
-	anyPassed  bool            // a measured node passed all but what most share, which shows that the set-up works
-	symptoms   map[symptom]int // the nodes that have each
-	fit        map[string]fit
-	busy       map[string]bool // by node: another job uses its GPUs
-	starting   map[string]bool // by node: a GPU is still registering with its fabric
-	badSetup   map[string]bool // by node: it fails a check of the set-up that most nodes pass
-	noStandard map[string]bool // by pairsHeading: too few nodes to compare, and their typical pair is far below the limit
-	hasProfile bool
-}
-
-func (in *Input) takeCensus(r *Report) *census {
-	c := &census{symptoms: map[symptom]int{}, fit: r.fit, hasProfile: r.Profile != ""}
-	c.busy, c.badSetup, c.noStandard = map[string]bool{}, map[string]bool{}, map[string]bool{}
-	c.starting = map[string]bool{}
-	if in.Pairs != nil {
-		for _, lv := range in.Pairs.Levels {
-			c.noStandard[pairsHeading(lv.Direction)] = !lv.Relative && lv.Typical < (1-straggler.MaxNoiseShare)*lv.Absolute
-		}
-	}
-	nodes := slices.Concat(r.Nodes, r.Partners)
-	var lists [][]record.Finding
-	for _, n := range nodes {
-		lists = append(lists, n.Findings)
-	}
-	c.shared = in.newSharing(lists...)
-	for _, n := range nodes {
-		failed, at, isApart := map[string]bool{}, map[symptom]bool{}, false
-		for i := range n.Findings {
-			if f := &n.Findings[i]; f.Verdict == record.Fail {
-				s := symptomOf(f)
-				c.symptoms[s] += stats.Bit(!at[s])
-				failed[f.ID], at[s] = true, true
-				if !c.shared.has(f) {
-					isApart = true
-					c.badSetup[n.Node] = c.badSetup[n.Node] || findingid.Of(f.ID).Kind == findingid.Setup
-				}
-			}
-		}
-		c.busy[n.Node] = slices.ContainsFunc(n.Findings, IsBusy)
-		c.starting[n.Node] = slices.ContainsFunc(n.Findings, isRegistering)
-		if failed[findingid.Member] || failed[findingid.NodeAnswer] {
-			continue
-		}
-		c.tested.add(failed)
-		if c.fit[n.Node] != otherType {
-			c.ofType.add(failed)
-		}
-		if c.fit[n.Node] == measurable {
-			c.measured++
-			c.anyPassed = c.anyPassed || isPassing(n.Verdict) || n.Verdict == record.Fail && !isApart
-		}
-	}
-	return c
-}
-
-// isCentral reports whether most nodes have the symptom of f, so that its cause may be in the fabric.
-func (c *census) isCentral(f *record.Finding) bool {
-	return isMost(c.symptoms[symptomOf(f)], c.tested.nodes)
-}
-
-// fit is how far the tests apply to a node.
-type fit int
-
-const (
-	measurable      fit = iota
-	unusableDevices     // its worker could not use NVIDIA GPUs or RDMA devices, as without libcuda or libibverbs
-	otherType           // the profile is not for it
-)
-
-// fits returns the fit of each node.
-func (in *Input) fits() map[string]fit {
-	copied := map[string]bool{}
-	for i := range in.Results {
-		if r := &in.Results[i]; r.Op == record.HostToDevice && len(r.Hosts) == 1 {
-			copied[r.Hosts[0]] = true
-		}
-	}
-	out := map[string]fit{}
-	for _, f := range in.Findings {
-		if f.ID == findingid.MemlockRegister && f.Verdict == record.Unknown {
-			out[f.Node] = unusableDevices
-		}
-	}
-	for _, t := range in.Topologies {
-		switch {
-		case in.Profile != nil && !in.Profile.IsFor(t):
-			out[t.Node] = otherType
-		case in.HostMemory:
-		case hasNVIDIA(t) && !copied[t.Node], len(t.GPUs) == 0 && in.Profile != nil && in.Profile.GPUs != nil:
-			out[t.Node] = unusableDevices
 		}
 	}
 	return out

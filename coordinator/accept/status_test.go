@@ -222,7 +222,7 @@ func TestCensusCountsEachGroup(t *testing.T) {
 	c := new(Input).takeCensus(r)
 	expectValues(t, "{4 map[gpu-xid:3 shm:3]} {3 map[gpu-xid:2 shm:2]} 2", c.tested, c.ofType, c.measured)
 	expectThat(t, "a node with only a shared failure shows that the set-up works", "true true", c.anyPassed, c.hasProfile)
-	r.Nodes[3].Verdict, r.Nodes[2].Verdict, r.Profile = record.Unknown, record.Pass, ""
+	r.Nodes[3].Findings, r.Nodes[2].Findings, r.Profile = nil, []record.Finding{{Verdict: record.Pass}}, ""
 	c = new(Input).takeCensus(r)
 	expectThat(t, "one without a verdict or without devices does not", "false false", c.anyPassed, c.hasProfile)
 }

@@ -141,13 +141,13 @@ func TestKnownFindingsOfCulprits(t *testing.T) {
 		c := pairs.Culprit{Kind: kind, Nodes: []string{"a", "b"}, Verdict: record.Fail, GBps: 20, Want: 45, Why: []string{"slow"}}
 		expectValues(t, want, valuesOf(PairFindings([]string{"a", "b", "c"}, &pairs.Report{Culprits: []pairs.Culprit{c}})))
 	}
-	expectValues(t, "[b:unknown a:pass]", valuesOf(PairFindings(nil, &pairs.Report{Good: []string{"a"}, Unmeasured: []string{"b"}})))
+	expectValues(t, "[b:unknown a:pass]", valuesOf(PairFindings(nil, &pairs.Report{Cleared: []string{"a"}, Unmeasured: []string{"b"}})))
 	expectValues(t, "0 0", measuredOf(&pairs.Culprit{GBps: pairs.FailedGBps}).Value, measuredOf(&pairs.Culprit{GBps: 1, Wrong: true}).Value)
 
 	// A port that cannot use GPU memory fails, and excuses the pairs that failed with it.
 	r := twoRails(1, 1)
 	r.Error, r.PortFaults = "refused", []record.PortFault{{Node: 0}, {Node: 1}, {Node: 2}}
-	in := Input{Results: []record.Result{r, {Error: "lost"}}, Table: &pairs.Table{Nodes: r.Hosts}, Pairs: &pairs.Report{Good: []string{"a"}}}
+	in := Input{Results: []record.Result{r, {Error: "lost"}}, Table: &pairs.Table{Nodes: r.Hosts}, Pairs: &pairs.Report{Cleared: []string{"a"}}}
 	expectValues(t, "[b:fail] [:unknown]", valuesOf(in.gpuMemoryFindings()), valuesOf(in.validationFindings()))
 	verdict := func(kind pairs.Kind, gbps float64, wrong bool) record.Verdict {
 		in.Pairs.Culprits = []pairs.Culprit{{Kind: kind, GBps: gbps, Wrong: wrong, Verdict: record.Fail}}

@@ -36,7 +36,7 @@ func (p *PairRounds) measureLongRounds(ctx context.Context, all []record.Result)
 		steps := search.Next(t, r)
 		isLate := time.Now().After(p.Deadline)
 		if isLate && mayStaySlow(r) {
-			r.Good, r.Doubt = nil, "pairs became slower, and the time budget ran out before they were seen to recover"
+			r.WithholdAll("pairs became slower, and the time budget ran out before they were seen to recover")
 		}
 		if isLate && (len(steps) > 0 || len(r.Next) > 0) {
 			r.Notes = append(r.Notes, suspectsLeft)

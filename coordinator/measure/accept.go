@@ -27,8 +27,7 @@ type AcceptOptions struct {
 	PairTests
 	GPUBytes     int64                       // size of the collectives in GPU memory; 0: Bytes
 	Invocation   accept.Invocation           // for the commands that the report suggests
-	Profile      *profile.Profile            // nil: nodes are compared with each other
-	AutoIfFew    bool                        // without Profile, nodes that are too few for that get the profile auto
+	Profile      *profile.Profile            // nil: auto, unless there is a minimum, Only, or the workers are local
 	Nodes        int                         // expected number of nodes; 0: unknown
 	Expect       []string                    // expected host names; with Only, those of the delivery, which need not be present
 	Only         []string                    // nodes to accept, for which partners are chosen; nil: all
@@ -76,6 +75,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		}
 		a := &acceptRun{launcher: l, opts: o, req: req, file: file}
 		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
+		a.input.HasMinimum = o.MinGBps > 0 || o.MinBothGBps > 0
 		a.input.Soak, a.input.Count, a.input.Expected = o.Soak, o.Nodes, o.Expect
 		var err error
 		if a.lacksAllNamedNodes() {

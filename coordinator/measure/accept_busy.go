@@ -69,7 +69,7 @@ func (a *acceptRun) replaceTakenPartners(ctx context.Context) {
 		return
 	}
 	partners, spares := without(l.partners, taken), without(l.spares, a.takenOf(ctx, l.spares))
-	if len(partners)+len(spares) >= max(1, a.nodesForAVerdict(&accept.Report{})-len(l.named)) {
+	if len(partners)+len(spares) >= max(1, minPairNodes-len(l.named)) {
 		n := min(len(taken), len(spares))
 		l.partners, l.spares = append(partners, spares[:n]...), spares[n:]
 	}

@@ -65,7 +65,7 @@ func (a *acceptRun) measureNetwork(ctx context.Context, members []cluster.Member
 	case limited.Err() != nil:
 		end = fmt.Errorf("it did not end within %s", networkTimeout)
 	}
-	test.Error, test.Remedy = textfmt.OneLine(end.Error()), launch.KnownCause(end).Remedy
+	test.Trays, test.Error, test.Remedy = hostNames(members), textfmt.OneLine(end.Error()), launch.KnownCause(end).Remedy
 	fmt.Fprintf(a.Errs, "busbw: warning: collectives %s: %s\n", overNetwork, a.brief(end))
 	a.reportSockets(a.choseSockets(members))
 	if !a.isStrict { // the soak must still start

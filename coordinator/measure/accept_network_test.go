@@ -458,7 +458,7 @@ func TestNetworkWithoutRDMAIsNotAdvisedAgain(t *testing.T) {
 	})
 }
 
-// A site may turn RDMA off. That is no fault if queue pairs have cleared the ports, or if they are only Ethernet NICs.
+// A site may turn RDMA off. That is no fault, but only Ethernet NICs pass without NCCL over RDMA, and only by --min.
 func TestSocketsOnRequest(t *testing.T) {
 	const netSocket, ibDisable = "NCCL_NET=Socket", "NCCL_IB_DISABLE=1"
 	const fails = "fail failed [] unverified [0 1 2] causes [nccl-network]"
@@ -467,7 +467,7 @@ func TestSocketsOnRequest(t *testing.T) {
 		queuePairs, isRack   bool
 		want, unexamined     string
 	}{
-		{"cleared ports", netSocket, naming.InfiniBand, true, false, passes, "NCCL over the RDMA ports: " + netSocket + " turns them off"},
+		{"cleared ports", netSocket, naming.InfiniBand, true, false, "unknown failed [] unverified [0 1 2] causes []", "NCCL over the RDMA ports: " + netSocket + " turns them off"},
 		{"Ethernet", ibDisable, naming.Ethernet, false, false, passes, "the RDMA ports between nodes: " + ibDisable + " turns them off"},
 		{"not requested", "NCCL_IB_DISABLE=0", naming.InfiniBand, true, false, fails, ""},
 		{"unused InfiniBand", ibDisable, naming.InfiniBand, false, false, fails, ""},

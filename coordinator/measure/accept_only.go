@@ -20,6 +20,9 @@ import (
 // maxPartnerChanges bounds the times that an acceptance starts again with other partners.
 const maxPartnerChanges = 4
 
+// minPairNodes is the fewest nodes whose pairs can be judged against a limit.
+const minPairNodes = 2
+
 // A lineup is the nodes of --only and their partners.
 type lineup struct {
 	all      []cluster.Member // every worker, in node order
@@ -180,14 +183,14 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	}
 	nodes := len(l.named) + len(l.partners)
 	reserves := slices.Concat(l.reserves, a.able(lacking, nativeInGPU))
-	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares)+len(reserves) < min(nodes, a.nodesForAVerdict(r)) {
+	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares)+len(reserves) < minPairNodes {
 		return false
 	}
 	a.printNotes(append(notes, "starting again without them"))
 	l.partners, l.replaced, l.changed = without(l.partners, unfit), append(l.replaced, hostNames(unfit)...), true
 	l.reserves = reserves
 	l.fill()
-	l.recall(a.nodesForAVerdict(r))
+	l.recall(minPairNodes)
 	return true
 }
 
@@ -203,18 +206,6 @@ func (a *acceptRun) addPartners(r *accept.Report) bool {
 	a.printNotes([]string{"the pairs do not show whose ports are slow; starting again with more partners"})
 	l.partners, l.spares, l.changed = append(l.partners, l.spares[:more]...), l.spares[more:], true
 	return true
-}
-
-// nodesForAVerdict returns the fewest nodes whose pairs can be judged: against limits, or else against each other.
-func (a *acceptRun) nodesForAVerdict(r *accept.Report) int {
-	anyNamedFailed := slices.ContainsFunc(r.Nodes, func(n accept.NodeReport) bool { return n.Verdict == record.Fail })
-	switch {
-	case a.opts.Profile.LimitsPairs() || a.opts.MinGBps > 0:
-		return 2
-	case a.input.Pairs != nil && r.Verdict == record.Fail && !anyNamedFailed: // they are as fast as the partners, which fail the test
-		return accept.ComparedNodes
-	}
-	return max(accept.ComparedNodes, 2*len(a.lineup.named)+1) // the named nodes may all be slow alike
 }
 
 // whyFaulty returns why a partner is faulty or busy, or "".

@@ -168,8 +168,8 @@ func (a *acceptRun) pairsInHost(ctx context.Context, members, partners []cluster
 			a.input.Findings = append(a.input.Findings, f)
 		}
 	}
-	if err == nil {
-		a.credit(pairsName, left)
+	if err == nil && report != nil {
+		a.credit(pairsName, sliceutil.Filter(left, func(m cluster.Member) bool { return report.HasReference(m.Host) }))
 	}
 	return err
 }

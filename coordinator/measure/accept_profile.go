@@ -6,8 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/atomicfile"
 	"busbw/reports/record"
@@ -26,9 +28,7 @@ func (a *acceptRun) inspectWithProfile(ctx context.Context, members []cluster.Me
 	if answers, err = a.inspectUntilSteady(ctx, members, a.statedGbps()); err != nil {
 		return answers, err
 	}
-	if a.needsAuto(answered(answers.topologies, answers.errs)) {
-		fmt.Fprintf(a.Errs, "busbw: note: fewer than %d nodes cannot be compared with each other, so the profile is %s\n",
-			accept.ComparedNodes, profile.Auto)
+	if a.defaultsToAuto(answers) {
 		auto = profile.NewAuto()
 	}
 	if !auto.IsAuto() {
@@ -55,11 +55,34 @@ func (a *acceptRun) buildProfile(auto *profile.Profile, answers inspection) {
 	a.input.Profile = a.opts.Profile
 }
 
-// needsAuto reports whether no node could pass without a profile, and the profile auto has a limit for their ports.
-func (a *acceptRun) needsAuto(nodes []record.Topology) bool {
-	areTooFew := len(a.members) > 1 && len(a.members) < accept.ComparedNodes
-	allHavePorts := len(nodes) > 0 && sliceutil.All(nodes, hasPorts)
-	return a.opts.AutoIfFew && a.opts.Profile == nil && areTooFew && allHavePorts
+// defaultsToAuto reports whether the user has stated no reference, and the profile auto has limits for these nodes. The few nodes
+// of --only may not be like the cluster, and local workers are no nodes.
+func (a *acceptRun) defaultsToAuto(answers inspection) bool {
+	if a.opts.Profile != nil || a.input.HasMinimum || len(a.opts.Only) > 0 || a.opts.Invocation.IsLocal {
+		return false
+	}
+	return profile.Fitting(profile.FoundInChecks(answered(answers.topologies, answers.errs), answers.checks.Nodes)) != ""
+}
+
+// announceReference says before the tests what keeps healthy nodes from passing, if their pairs will have no limit.
+func (a *acceptRun) announceReference() {
+	links := []string{record.LinkTCP}
+	if slices.ContainsFunc(a.input.Topologies, hasPorts) && !ncclenv.From(a.req.Settings).IB.Disable {
+		links = []string{record.LinkVerbs, record.LinkNCCL}
+	}
+	hasLimit := func(link string) bool {
+		inGPU, inHost := a.pairLimits(link, "cuda"), a.pairLimits(link, record.MemoryHost)
+		return max(inGPU.GBps, inGPU.BothGBps, inHost.GBps, inHost.BothGBps) > 0
+	}
+	switch line := a.interfaceGBps(); {
+	case len(a.members) < 2, slices.ContainsFunc(links, hasLimit):
+	case line > 0:
+		fmt.Fprintf(a.Errs, "busbw: note: a node passes only if it reaches %g %% of its interface's %g Gb/s; for another limit, %s\n",
+			100*pairs.FullShare, 8*line, accept.MinimumRemedy)
+	default:
+		fmt.Fprintf(a.Errs, "busbw: note: no limit says how fast the pairs should be, so nodes can fail, but none can pass; %s\n",
+			accept.MinimumRemedy)
+	}
 }
 
 func hasPorts(t record.Topology) bool { return slices.ContainsFunc(t.NICs, record.NIC.Works) }

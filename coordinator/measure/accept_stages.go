@@ -65,6 +65,7 @@ func (a *acceptRun) checkStage(ctx context.Context, members []cluster.Member) ([
 	if wanted == nil || fits > 0 && !allDifferAlike(hardware, len(a.input.Topologies)) {
 		a.fitProfile(checks.Nodes)
 		a.announceNetwork(given)
+		a.announceReference()
 		found := fleet.Judge(fleet.Input{Checks: checks, Profile: a.opts.Profile, Topologies: a.input.Topologies, InAcceptance: true})
 		a.req.Uncabled = a.opts.Profile.Uncabled(a.input.Topologies).Has
 		slow := a.opts.Profile.SlowInterfaces(a.input.Topologies, a.dataInterfaces())

@@ -36,7 +36,7 @@ func hasRecovered(before, after []accept.Block) bool {
 // withoutSuspects leaves out the nodes that the pair tests suspect. They cannot pass, and a slow spell would look
 // like a constant fault of a healthy partner.
 func (a *acceptRun) withoutSuspects(members []cluster.Member) []cluster.Member {
-	steady := sliceutil.Filter(members, func(m cluster.Member) bool { return !a.input.Pairs.HoldsBack(m.Host) })
+	steady := sliceutil.Filter(members, func(m cluster.Member) bool { return !a.input.Pairs.Suspects(m.Host) })
 	if n := len(members) - len(steady); n > 0 {
 		fmt.Fprintf(a.Errs, "collectives: excluding %s that the pair tests suspect\n", textfmt.Count(n, "node"))
 	}

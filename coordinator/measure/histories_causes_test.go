@@ -250,8 +250,8 @@ func TestPairsWithADeadPort(t *testing.T) {
 			if want := "gpu001 mlx5_2:1 is not active, so rail 2 was not measured"; end.Verdict != record.Fail || end.Behind != want {
 				t.Errorf("%+v", end)
 			}
-			if good := len(got.Report.Good); (nodes == 2 && good != 0) || (nodes > 2 && good != nodes-1) {
-				t.Errorf("passed: %v", got.Report.Good)
+			if good := len(got.Report.Good()); (nodes == 2 && good != 0) || (nodes > 2 && good != nodes-1) {
+				t.Errorf("passed: %v", got.Report.Good())
 			}
 		})
 	}

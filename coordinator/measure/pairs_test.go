@@ -177,8 +177,8 @@ func TestLossOfAllPairsPassesOnlyIfItEndsSoon(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r := out.Report; len(r.Good) != c.good || (r.Verdict() == record.Fail) != c.fails {
-				t.Errorf("%s, and %v pass; want %d to pass, and a failure: %t", r.Verdict(), r.Good, c.good, c.fails)
+			if r := out.Report; len(r.Good()) != c.good || (r.Verdict() == record.Fail) != c.fails {
+				t.Errorf("%s, and %v pass; want %d to pass, and a failure: %t", r.Verdict(), r.Good(), c.good, c.fails)
 			}
 		})
 	}

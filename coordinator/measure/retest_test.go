@@ -1,7 +1,6 @@
 package measure
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -241,7 +240,10 @@ func TestOversubscriptionScalesLimits(t *testing.T) {
 				}
 				return reply
 			}
-			expectVerdict(t, mustAccept(t, sim, o), c.want, "")
+			got := mustAccept(t, sim, o)
+			if got.Verdict != c.want || strings.Contains(statusLetters(got.Report), "f") {
+				t.Error(screenOf(t, got.Report))
+			}
 		})
 	}
 }
@@ -258,14 +260,21 @@ func TestOnlyNeedsItsNodeAndAPartner(t *testing.T) {
 	}
 }
 
-// Only the repaired node 3 has NCCL, so its neighbours give way to nodes 6 to 10. Without a limit, a verdict takes five nodes.
+// Only the repaired node 3 has NCCL, so its neighbours give way to nodes 6 to 10.
 func TestPartnersWithoutNCCLReturnIfTheirSuccessorsFail(t *testing.T) {
-	for want, crashing := range map[string]int{"gpu006 gpu007 gpu008 gpu009": 10, "gpu002 gpu006 gpu007 gpu008": 9} {
+	for want, crashing := range map[string]int{"gpu006 gpu007 gpu008 gpu009": 10, "gpu002": 6} {
 		simulate(t, want, func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 11, 2, "")
 			sim.GPUs.NoNCCL = []int{0, 1, 2, 4, 5, 6, 7, 8, 9, 10}
-			sim.Fail = func(c simcluster.Command) error { return cmp.Or(crash(crashing)(c), crash(10)(c)) }
-			o.Only, o.MinGBps, o.MinBothGBps = []string{"gpu003"}, 0, 0
+			sim.Fail = func(c simcluster.Command) error {
+				for node := crashing; node < sim.Nodes; node++ {
+					if err := crash(node)(c); err != nil {
+						return err
+					}
+				}
+				return nil
+			}
+			o.Only, o.MinGBps = []string{"gpu003"}, 1
 			got := mustAccept(t, sim, o)
 			var partners []string
 			for _, n := range got.Partners {

@@ -84,8 +84,8 @@ func TestPairsWithAMissingPort(t *testing.T) {
 				t.Fatal(err)
 			}
 			c := accept.ConcludePairs(accept.Input{Table: table, Pairs: r, Results: results})
-			if c.Found != fails || slices.Contains(r.Good, "gpu000") == fails || !slices.Contains(r.Good, "gpu001") {
-				t.Errorf("found %t, passed %v", c.Found, r.Good)
+			if c.Found != fails || slices.Contains(r.Good(), "gpu000") == fails || !slices.Contains(r.Good(), "gpu001") {
+				t.Errorf("found %t, passed %v", c.Found, r.Good())
 			}
 			if !strings.Contains(c.Behind, "gpu000") || strings.Contains(c.Nodes, "line rate") {
 				t.Errorf("%s; findings: %s", c.Nodes, c.Behind)
@@ -99,6 +99,7 @@ func TestAcceptanceOnSharedPorts(t *testing.T) {
 		simulate(t, fmt.Sprint("a slow port, ranks: ", ranks), func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 6, ranks, "")
 			sim.PortOf, sim.SlowPorts = twoRanksPerPort, map[simcluster.Port]float64{{Node: 2}: 0.5}
+			o.MinGBps = 10
 			got := mustAccept(t, sim, o)
 			expectVerdict(t, got, record.Fail, "gpu002")
 		})

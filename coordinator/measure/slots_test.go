@@ -126,8 +126,8 @@ func TestStoredPairsKeepTheirSlots(t *testing.T) {
 			if s.share < 1 {
 				want = []string{fmt.Sprintf("fail %s[gpu001] [%d]", pairs.Port, s.slow)}
 			}
-			if !slices.Equal(got, want) || len(r.Good) != 3-len(want) {
-				t.Errorf("%q, expected %q; good: %v", got, want, r.Good)
+			if !slices.Equal(got, want) || len(r.Good()) != 3-len(want) {
+				t.Errorf("%q, expected %q; good: %v", got, want, r.Good())
 			}
 			for _, f := range p.Rates(stored, nil) {
 				if (f.Verdict == record.Fail) != (s.share < 1 && f.Node == "gpu001") {

@@ -89,7 +89,7 @@ func TestKnownCulprits(t *testing.T) {
 			return
 		}
 		c := r.Culprits[0]
-		expectValues(t, want, c.Nodes, c.Rails, c.GBps, c.Verdict, c.Confidence, len(r.Good), probesOf(r.Next))
+		expectValues(t, want, c.Nodes, c.Rails, c.GBps, c.Verdict, c.Confidence, len(r.Good()), probesOf(r.Next))
 	}
 	sending := func(s Sample) bool { return s.A == 2 || s.B == 2 && s.Direction == Both }
 	receiving := func(s Sample) bool { return s.B == 2 || s.A == 2 && s.Direction == Both }
@@ -242,7 +242,7 @@ func TestNoNodePassesOnPartOfItsValues(t *testing.T) {
 		table := railsTable(6, 1, 0, never, Both)
 		spoil(table)
 		r := reportOf(t, table, Limits{})
-		expectValues(t, want, r.Verdict(), len(r.Good), r.Unmeasured)
+		expectValues(t, want, r.Verdict(), len(r.Good()), r.Unmeasured)
 	}
 	c := reportOf(t, tableOf("0>1=1e-6"), Limits{GBps: 40}).Culprits[0]
 	expectValues(t, "true fail 40 0", c.Kind == All, c.Verdict, c.Want, c.GBps)
@@ -264,13 +264,13 @@ func TestKnownOnset(t *testing.T) {
 	expectValues(t, "[n0] [] []", slowed(Report{}, twice), slowed(Report{}, "0-1=100 0-2=81 3-0=81"), slowed(Report{}, twice+" 0-1=99"))
 	expectValues(t, "[] [n0]", slowed(Report{}, "0-1=100 0-2=50 0-2=50"), slowed(Report{}, "0-1=100 0-1=85 0-2=79 0-3=79"))
 	naming := func(kind Kind, v record.Verdict) Report {
-		return Report{Good: []string{"n1", "n2", "n3"}, Culprits: []Culprit{{Kind: kind, Verdict: v, Nodes: []string{"n0"}}}}
+		return Report{Cleared: []string{"n1", "n2", "n3"}, Culprits: []Culprit{{Kind: kind, Verdict: v, Nodes: []string{"n0"}}}}
 	}
 	expectValues(t, "[] [n0]", slowed(naming(Port, record.Fail), twice), slowed(naming(Port, record.Warn), twice))
 	expectValues(t, "[n0] []", slowed(naming(Path, record.Fail), "0-1=100 0-2=50"), slowed(naming(Port, record.Warn), "0-1=100 0-2=50"))
-	r := Report{Good: []string{"n1"}, Culprits: []Culprit{{Kind: All}, {Kind: Port}, {Kind: Leaf}}}
+	r := Report{Cleared: []string{"n1"}, Culprits: []Culprit{{Kind: All}, {Kind: Port}, {Kind: Leaf}}}
 	r.Unfinished()
-	expectValues(t, "[] 1 true", r.Good, len(r.Culprits), r.Culprits[0].Kind == Port)
+	expectValues(t, "[] 1 true", r.Good(), len(r.Culprits), r.Culprits[0].Kind == Port)
 }
 
 // In host memory, a part repeats its slowest test, with a good partner if it had one.
@@ -278,7 +278,7 @@ func TestKnownHostProbes(t *testing.T) {
 	table := tableOf("2>3/1=10 2>0/1=50 2>1/1=40 2>0/1=40 0>2/1=30 3>2/1=5 2>0=20 2-0/1=1")
 	probes := func(kind Kind, side string, want float64, rails ...int) []string {
 		c := Culprit{Kind: kind, Nodes: []string{"n2"}, Side: side, Rails: rails, Want: want, Verdict: record.Fail}
-		return probesOf((&Report{Good: []string{"n0", "n1"}, Culprits: []Culprit{c, c}}).HostProbes(table))
+		return probesOf((&Report{Cleared: []string{"n0", "n1"}, Culprits: []Culprit{c, c}}).HostProbes(table))
 	}
 	expectValues(t, "[2>1/1] [0>2/1] [2>0/0]", probes(Port, Sending, 95, 1), probes(Node, Receiving, 95), probes(Node, "", 95))
 	expectValues(t, "[2>3/1] [] [] []", probes(Port, Sending, 39, 1), probes(Port, "", 4), probes(Path, "", 95), probes(Uplink, "", 95))

@@ -265,11 +265,11 @@ func TestNarrowMissAmongUndecidedGroups(t *testing.T) {
 			}
 			undecided++
 			for n := range 8 {
-				if slices.Contains(report.Good, f.names[8*n]) {
+				if slices.Contains(report.Good(), f.names[8*n]) {
 					t.Errorf("%d rails, seed %d: %s is good at 46.8 GB/s, below the limit of 47.5", rails, seed, f.names[8*n])
 				}
 			}
-			if len(report.Good) == 0 {
+			if len(report.Good()) == 0 {
 				t.Errorf("%d rails, seed %d: no node is good, although some reach the limit in their own group", rails, seed)
 			}
 		}

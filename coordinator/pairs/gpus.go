@@ -26,7 +26,7 @@ func (t *Table) judgeHostCopies() *Report {
 				continue
 			}
 			if s.Value >= lv.Slow {
-				r.Good = append(r.Good, gpu)
+				r.Cleared = append(r.Cleared, gpu)
 				continue
 			}
 			cu := Culprit{Kind: Node, Nodes: []string{gpu}, Verdict: record.Warn, Confidence: record.ConfidenceMedium,
@@ -46,7 +46,7 @@ func (t *Table) judgeHostCopies() *Report {
 		}
 	}
 	if len(t.Bandwidth) == 1 {
-		r.Good, r.Doubt = nil, "a single GPU cannot be compared with others"
+		r.WithholdAll("a single GPU cannot be compared with others")
 	}
 	return r
 }

@@ -30,7 +30,7 @@ func TestHostCopiesAgainstTheTypicalGPU(t *testing.T) {
 		table.Host, table.GPUs, table.Test = true, true, c.test
 		r := reportOf(t, table, Limits{})
 		lv := r.Levels[0]
-		expectByRule(t, rule, c.want, blamedParts(r.Culprits...), float32(lv.Slow), r.Good, r.Doubt != "")
+		expectByRule(t, rule, c.want, blamedParts(r.Culprits...), float32(lv.Slow), r.Good(), r.Doubt != "")
 		for _, cu := range r.Culprits {
 			expectByRule(t, rule, fmt.Sprint(lv.Slow, lv.Direction, true), cu.Want, cu.Direction, cu.GPUs)
 		}

@@ -10,6 +10,7 @@ import (
 // HostProbes returns one measurement for each slow part that a port's path to GPU memory could explain. Run in host
 // memory, it tells GPUDirect from the cable.
 func (r *Report) HostProbes(t *Table) (probes []Probe) {
+	goodNodes := r.Good()
 	for i := range r.Culprits {
 		c := &r.Culprits[i]
 		isInFabric := c.Kind == Uplink || c.Kind == Path
@@ -20,7 +21,7 @@ func (r *Report) HostProbes(t *Table) (probes []Probe) {
 		// Repeat its slowest test, with a good partner if it had one.
 		var slowest *Sample
 		good := func(s *Sample) bool {
-			return slices.Contains(r.Good, t.Nodes[s.A]) || slices.Contains(r.Good, t.Nodes[s.B])
+			return slices.Contains(goodNodes, t.Nodes[s.A]) || slices.Contains(goodNodes, t.Nodes[s.B])
 		}
 		samples := cmp.Or(r.judged, t).Bandwidth
 		for k := range samples {

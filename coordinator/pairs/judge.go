@@ -183,7 +183,7 @@ func (j *judgement) remember(c *locator) {
 	}
 }
 
-// finish lists the good nodes, and orders the culprits.
+// finish lists the cleared nodes, and orders the culprits.
 func (j *judgement) finish() *Report {
 	t, r := j.t, j.r
 	for n, ok := range j.healthy {
@@ -191,10 +191,10 @@ func (j *judgement) finish() *Report {
 			ok = ok && !j.explained[n*t.Rails+rail]
 		}
 		if ok && !slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.implicates(t.Nodes[n]) }) {
-			r.Good = append(r.Good, t.Nodes[n])
+			r.Cleared = append(r.Cleared, t.Nodes[n])
 		}
 	}
-	if len(r.Good) == len(t.Nodes) { // one of the two directions was conclusive
+	if len(r.Cleared) == len(t.Nodes) { // one of the two directions was conclusive
 		r.Doubt = ""
 	}
 	r.dedupProbes(t)
@@ -251,17 +251,6 @@ func (t *Table) markWrongData(r *Report) {
 		c.Why = []string{"validation failed for " + textfmt.Count(n, "pair") + "; such a run counts as 0 GB/s"}
 		c.Fix = "run the same test within one node to rule out the network; check for ECC and Xid errors, and compare the settings"
 	}
-}
-
-// doubtNodes keeps nodes from passing by a part of their values. why has a %s for their names.
-func (r *Report) doubtNodes(nodes []string, why string) {
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return !slices.Contains(r.Good, n) })
-	if len(nodes) == 0 {
-		return
-	}
-	r.Good = slices.DeleteFunc(r.Good, func(n string) bool { return slices.Contains(nodes, n) })
-	r.partial = true
-	r.Doubt = fmt.Sprintf(why, textfmt.Some(nodes))
 }
 
 // noteUnmeasured records the nodes that have no measurement, which keeps the table from passing.

@@ -89,8 +89,8 @@ func TestNoise(t *testing.T) {
 						t.Logf("%d nodes, noise %g: %s %s %q", size, noise, c.Kind, c.Subject(), c.Why)
 					}
 				}
-				if noise >= 0.3 && len(r.Good) > 0 {
-					t.Errorf("%d nodes, noise %g: %v are called good", size, noise, r.Good)
+				if noise >= 0.3 && len(r.Good()) > 0 {
+					t.Errorf("%d nodes, noise %g: %v are called good", size, noise, r.Good())
 				}
 			}
 			if wrong > 1 {
@@ -126,15 +126,15 @@ func TestManyGroups(t *testing.T) {
 					t.Errorf("%d nodes in %d groups: %q is said, and %d pairs are asked for", size, k, subjects(r), len(r.Together))
 				}
 				r = f.run(t, 12)
-				if strings.Join(subjects(r), "; ") != want || len(r.Good) != size || f.extra > 30 {
+				if strings.Join(subjects(r), "; ") != want || len(r.Good()) != size || f.extra > 30 {
 					t.Errorf("%d nodes in %d groups: after %d more rounds found %q; expected %s", size, k, f.extra, subjects(r), want)
 				}
 				for _, g := range f.side {
 					f.leaf = append(f.leaf, fmt.Sprintf("L%d", g))
 				}
 				r = f.run(t, 12)
-				if len(r.Good) != size || len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink {
-					t.Errorf("%d nodes in %d known leaves: %d are good, found %q", size, k, len(r.Good), subjects(r))
+				if len(r.Good()) != size || len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink {
+					t.Errorf("%d nodes in %d known leaves: %d are good, found %q", size, k, len(r.Good()), subjects(r))
 				}
 			}
 		}
@@ -395,7 +395,7 @@ func TestNodesPassOnAConclusiveLevel(t *testing.T) {
 			j.remember(l)
 		}
 		r := j.finish()
-		return []any{r.Good, r.Doubt != "", len(r.Notes)}
+		return []any{r.Good(), r.Doubt != "", len(r.Notes)}
 	}
 	expectByRule(t, "quiet", "[n0 n1] false 0", finish(Level{})...)
 	expectByRule(t, "noisy", "[] true 1", finish(Level{Noisy: true})...)
@@ -423,7 +423,7 @@ func TestDirectionsAddUpToAReport(t *testing.T) {
 		order = append(order, c.Kind)
 	}
 	expectByRule(t, "the largest parts first", fmt.Sprint([]Kind{Leaf, Uplink, Node, Port, Path, Undecided}), order)
-	expectByRule(t, "neither blamed nor suspect", "[n0 n3]", r.Good, r.Doubt)
+	expectByRule(t, "neither blamed nor suspect", "[n0 n3]", r.Good(), r.Doubt)
 	expectByRule(t, "rounds only for the first direction", "[0>2/0] [0>3/0 1>3/0]", probesOf(r.Together), probesOf(r.Next))
 	expectByRule(t, "notes and open pairs", "3 2 true", len(r.Notes), r.Open.Count, r.Levels[0].singlePair != "")
 }

@@ -242,12 +242,12 @@ func TestVerdictOfAReport(t *testing.T) {
 		report Report
 		want   record.Verdict
 	}{
-		{Report{Good: good}, record.Pass}, {Report{}, record.Unknown},
-		{Report{Good: good, Unmeasured: []string{"n1"}}, record.Unknown}, {Report{Good: good, partial: true}, record.Unknown},
-		{Report{Good: good, Culprits: culprits(record.Unknown)}, record.Unknown},
+		{Report{Cleared: good}, record.Pass}, {Report{}, record.Unknown},
+		{Report{Cleared: good, Unmeasured: []string{"n1"}}, record.Unknown}, {Report{Cleared: good, withheld: []withholding{{}}}, record.Unknown},
+		{Report{Cleared: good, Culprits: culprits(record.Unknown)}, record.Unknown},
 		{Report{Culprits: culprits(record.Warn, record.Unknown)}, record.Warn}, {Report{Culprits: culprits(record.Unknown, record.Warn)}, record.Warn},
 		{Report{Culprits: culprits(record.Fail, record.Warn)}, record.Fail},
-		{Report{Good: good, Fabric: fabric(record.Warn)}, record.Warn}, {Report{Fabric: fabric(record.Warn)}, record.Unknown},
+		{Report{Cleared: good, Fabric: fabric(record.Warn)}, record.Warn}, {Report{Fabric: fabric(record.Warn)}, record.Unknown},
 		{Report{Fabric: fabric(record.Fail)}, record.Fail},
 	} {
 		if got := c.report.Verdict(); got != c.want {
@@ -275,8 +275,8 @@ func TestThresholdsOfALeaf(t *testing.T) {
 				t.Errorf("%+v: %+v", c, culprit)
 			}
 		}
-		if !slices.Equal(kinds, c.want) || len(r.Good) != 16-c.slow {
-			t.Errorf("%+v: %s, and %d good nodes", c, kinds, len(r.Good))
+		if !slices.Equal(kinds, c.want) || len(r.Good()) != 16-c.slow {
+			t.Errorf("%+v: %s, and %d good nodes", c, kinds, len(r.Good()))
 		}
 	}
 }

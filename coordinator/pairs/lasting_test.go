@@ -30,7 +30,7 @@ func TestLossThatBeginsInTheLongRounds(t *testing.T) {
 				want = []string{"n1"}
 			}
 			hasRate := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return math.Abs(c.GBps-48*share) < 1e-6 })
-			if isHeld := r.Found() && !slices.Contains(r.Good, "n1"); !isHeld || !hasRate || !r.HasUnsteady() || !slices.Equal(failedAlone(r), want) {
+			if isHeld := r.Found() && !slices.Contains(r.Good(), "n1"); !isHeld || !hasRate || !r.HasUnsteady() || !slices.Equal(failedAlone(r), want) {
 				t.Errorf("%s of %d × %d at %.2f from %.0f s: %v fail; %+v", part.name, nodes, rails, share, from, failedAlone(r), r.Culprits)
 			}
 		}
@@ -52,8 +52,8 @@ func TestSmallLossOfAPort(t *testing.T) {
 		loss := slowWhen(0.88, onNode1, func(now float64) bool { return now > c.from && now < c.until })
 		gain := slowWhen(c.longGain, anyPair, func(now float64) bool { return now > 3 })
 		r, _ := judgeOverTime(t, 8, 1, func(s Sample, now float64) float64 { return loss(s, now) * gain(s, now) })
-		if r.Verdict() != c.want || len(r.Good) != 7 {
-			t.Errorf("%s: %s, and %v pass; want %s of n1", c.name, r.Verdict(), r.Good, c.want)
+		if r.Verdict() != c.want || len(r.Good()) != 7 {
+			t.Errorf("%s: %s, and %v pass; want %s of n1", c.name, r.Verdict(), r.Good(), c.want)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func TestSlowTestsOfALonePairAreStatedOnce(t *testing.T) {
 
 func TestLateLossIsJudgedByTheLevelOfItsRail(t *testing.T) {
 	f := newTimedFabric(8, 2, product(slowWhen(0.5, onFirstRail, always), slowWhen(0.88, port{1, 1}.isEndOf, after(10))))
-	if r, _ := f.judge(t, 0, Limits{UnlikeRails: true}); len(r.Culprits) != 1 || !r.HoldsBack("n1") {
+	if r, _ := f.judge(t, 0, Limits{UnlikeRails: true}); len(r.Culprits) != 1 || !r.Suspects("n1") {
 		t.Errorf("%+v", r.Findings())
 	}
 }
@@ -205,7 +205,7 @@ func TestLateLossAfterFewRounds(t *testing.T) {
 func TestSmallLossOfANodeHidesNoUnsteadyPort(t *testing.T) {
 	r, _ := judgeOverTime(t, 8, 4, slowest(slowWhen(0.88, onNode1, after(10)), slowWhen(0.5, port{5, 3}.isEndOf, spellsFrom(5))))
 	if standingOf(r, "n5") != nodeFails || standingOf(r, "n1") != nodeIsHeld {
-		t.Errorf("%v fail, and %v pass", failedAlone(r), r.Good)
+		t.Errorf("%v fail, and %v pass", failedAlone(r), r.Good())
 	}
 }
 
@@ -213,7 +213,7 @@ func TestSmallLossOfANodeHidesNoUnsteadyPort(t *testing.T) {
 func TestSharedLossThatHasEndedLeavesAnUnsteadyPortOpen(t *testing.T) {
 	r, _ := judgeOverTime(t, 8, 1, slowest(slowWhen(0.5, anyPair, between(10, 80)), slowWhen(0.2, onNode1, spellsFrom(85))))
 	isNamed := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.isInOneNode() && c.Nodes[0] == "n1" })
-	if !isNamed || failedAlone(r) != nil || len(r.Good) > 0 {
+	if !isNamed || failedAlone(r) != nil || len(r.Good()) > 0 {
 		t.Errorf("%+v", r.Findings())
 	}
 }

@@ -7,12 +7,13 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
+	"busbw/reports/textfmt"
 )
 
 // WithFindingsOf returns r with what a later test of its nodes has found. Each part keeps the worse of its two verdicts.
 func (r *Report) WithFindingsOf(later *Report) *Report {
 	both := *r
-	both.Culprits, both.Good, both.Fabric = slices.Clone(r.Culprits), slices.Clone(r.Good), slices.Clone(r.Fabric)
+	both.Culprits, both.Cleared, both.Fabric = slices.Clone(r.Culprits), slices.Clone(r.Cleared), slices.Clone(r.Fabric)
 	for _, c := range later.Culprits {
 		if c.Unsteady == nil && !c.wasFaster && !slices.ContainsFunc(r.Culprits, c.repeats) {
 			c.wasFaster, c.Why = true, append(slices.Clone(c.Why), "it was faster in the pair stage")
@@ -22,10 +23,10 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 		}
 		both.addLaterCulprit(c)
 	}
-	for _, node := range later.Good { // an unsteady port may have explained the doubt about it
+	for _, node := range later.Good() { // an unsteady port may have explained the doubt about it
 		implicates := func(c Culprit) bool { return c.implicates(node) }
 		if slices.ContainsFunc(r.Culprits, implicates) && !slices.ContainsFunc(both.Culprits, implicates) {
-			both.Good = append(both.Good, node)
+			both.Cleared = textfmt.AppendUnique(both.Cleared, node)
 		}
 	}
 	for _, f := range later.Fabric {
@@ -141,6 +142,6 @@ func (r *Report) replaceWith(c Culprit) {
 }
 
 func (r *Report) add(c Culprit) {
-	r.Culprits, r.Good = append(r.Culprits, c), slices.DeleteFunc(r.Good, c.implicates)
+	r.Culprits = append(r.Culprits, c)
 	r.sortCulprits()
 }

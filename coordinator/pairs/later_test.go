@@ -15,7 +15,7 @@ func TestEachPartKeepsItsWorseVerdict(t *testing.T) {
 		"rail": {Kind: Leaf, Rails: []int{4}}, "uplink": {Kind: Uplink, Leaf: "A"}, "all": {Kind: All}, "fabric": nil,
 	}
 	reportOf := func(part *Culprit, v record.Verdict) *Report {
-		r := &Report{Good: []string{"c"}}
+		r := &Report{Cleared: []string{"c"}}
 		if part == nil {
 			r.Fabric = []record.Finding{{ID: findingid.Oversubscription, Verdict: v}}
 		} else if v != record.Pass {
@@ -78,9 +78,9 @@ func TestLaterSuspectsAreAddedToEarlierOnes(t *testing.T) {
 		return []Culprit{{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, GBps: gbps, SharedLoss: true}}
 	}
 	for _, gbps := range []float64{24, 12} {
-		earlier := &Report{Culprits: suspects(24, "a", "b"), Good: []string{"c", "d", "e"}}
-		if r := earlier.WithFindingsOf(&Report{Culprits: suspects(gbps, "c", "d")}); len(r.Culprits) != 2 || len(r.Good) != 1 {
-			t.Errorf("%g GB/s: %v pass beside %+v", gbps, r.Good, r.Culprits)
+		earlier := &Report{Culprits: suspects(24, "a", "b"), Cleared: []string{"c", "d", "e"}}
+		if r := earlier.WithFindingsOf(&Report{Culprits: suspects(gbps, "c", "d")}); len(r.Culprits) != 2 || len(r.Good()) != 1 {
+			t.Errorf("%g GB/s: %v pass beside %+v", gbps, r.Good(), r.Culprits)
 		}
 	}
 }
@@ -108,9 +108,9 @@ func TestOnlyANewFaultBecameSlow(t *testing.T) {
 func TestOnlyALaterFailureClearsTheOtherEnd(t *testing.T) {
 	for verdict, isCleared := range map[record.Verdict]bool{record.Warn: false, record.Fail: true} {
 		earlier := &Report{Culprits: []Culprit{{Kind: Undecided, Nodes: []string{"a", "b"}, Verdict: record.Warn, GBps: 24}}}
-		later := &Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"a"}, Verdict: verdict, GBps: 24}}, Good: []string{"b"}}
-		if r := earlier.WithFindingsOf(later); slices.Contains(r.Good, "b") != isCleared {
-			t.Errorf("%s of a: %v pass", verdict, r.Good)
+		later := &Report{Culprits: []Culprit{{Kind: Port, Nodes: []string{"a"}, Verdict: verdict, GBps: 24}}, Cleared: []string{"b"}}
+		if r := earlier.WithFindingsOf(later); slices.Contains(r.Good(), "b") != isCleared {
+			t.Errorf("%s of a: %v pass", verdict, r.Good())
 		}
 	}
 }

@@ -25,7 +25,7 @@ type Limits struct {
 	PortsTested bool
 	// Shared has the shared links that another test has found, or is nil. The pairs avoid them, and do not survey them again.
 	Shared *Sharing
-	// LineGBps is the line rate of interfaces for which no source has a limit; 0 if unknown. A few nodes pass by reaching it.
+	// LineGBps is the line rate of interfaces for which no source has a limit; 0 if unknown. Nodes pass by reaching it.
 	LineGBps float64
 	// Slots has the NICs with other limits.
 	Slots []SlotLimits

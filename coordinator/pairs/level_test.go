@@ -81,7 +81,7 @@ func TestFasterMinorityIsNotTheStandard(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range []*Report{saved, f.run(t, 0)} {
-			if len(r.Culprits) > 0 || len(r.Good) != len(f.names) || math.Abs(r.Levels[0].Typical/lower-1) > 0.01 {
+			if len(r.Culprits) > 0 || len(r.Good()) != len(f.names) || math.Abs(r.Levels[0].Typical/lower-1) > 0.01 {
 				t.Errorf("seed %d: %q; typical %g GB/s, want %g", seed, subjects(r), r.Levels[0].Typical, lower)
 			}
 			if len(r.Notes) == 0 {

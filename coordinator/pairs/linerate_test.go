@@ -30,14 +30,14 @@ func TestFewNodesPassAtTheLineRate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if len(got.Good) != wantGood || slices.ContainsFunc(got.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail }) {
-			t.Errorf("seed %d: %q pass, expected %d; culprits %+v", seed, got.Good, wantGood, got.Culprits)
+		if len(got.Good()) != wantGood || slices.ContainsFunc(got.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail }) {
+			t.Errorf("seed %d: %q pass, expected %d; culprits %+v", seed, got.Good(), wantGood, got.Culprits)
 		}
 		if wantGood == 0 && !strings.Contains(got.Doubt, "89 %") {
 			t.Errorf("seed %d: the share of the slowest pair is missing in %q", seed, got.Doubt)
 		}
-		if got, _ = Judge(table, Limits{LineGBps: line, GBps: line}); len(got.Good) > 0 {
-			t.Errorf("seed %d: %q pass below a given limit", seed, got.Good)
+		if got, _ = Judge(table, Limits{LineGBps: line, GBps: line}); len(got.Good()) > 0 {
+			t.Errorf("seed %d: %q pass below a given limit", seed, got.Good())
 		}
 	}
 }

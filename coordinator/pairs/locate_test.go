@@ -85,7 +85,7 @@ func TestAllPairsBelowTheLimit(t *testing.T) {
 	l := Limits{BothGBps: 120}
 	r := reportOf(t, slowAmong(6, 50, hasNode1), l)
 	expectByRule(t, "a slower node is named too", "every pair [] [] 100 fail high; node [n1] [] 50 fail high 120 95 []",
-		blamedParts(r.Culprits...), r.Culprits[0].Want, r.Culprits[1].Want, r.Good)
+		blamedParts(r.Culprits...), r.Culprits[0].Want, r.Culprits[1].Want, r.Good())
 	r = reportOf(t, editedTable(slowAmong(3, 100, hasNode1), markAsOneMachine), l)
 	expectByRule(t, "without a good port, none is blamed", "every pair [] [] 100 fail high []", blamedParts(r.Culprits...), r.Next)
 }

@@ -33,8 +33,8 @@ func TestLimitAmongHealthyPortsCostsNoRepeats(t *testing.T) {
 		isCable := func(c Culprit) bool {
 			return c.Kind == Port && c.Nodes[0] == "n3" && c.Rails[0] == 1 && c.Verdict == record.Fail && c.GBps < 0.81*f.level
 		}
-		if !slices.ContainsFunc(got.Culprits, isCable) || slices.ContainsFunc(got.Good, func(n string) bool { return mustFail[n] }) {
-			t.Errorf("seed %d: %v pass, and the culprits are %+v", seed, got.Good, got.Culprits)
+		if !slices.ContainsFunc(got.Culprits, isCable) || slices.ContainsFunc(got.Good(), func(n string) bool { return mustFail[n] }) {
+			t.Errorf("seed %d: %v pass, and the culprits are %+v", seed, got.Good(), got.Culprits)
 		}
 	}
 }

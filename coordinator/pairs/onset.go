@@ -69,7 +69,7 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 
 // Unfinished withdraws what only all rounds could show: that a node is healthy, and that every pair, or every pair of a leaf, is slow.
 func (r *Report) Unfinished() {
-	r.Good, r.Doubt = nil, "the pair tests did not finish"
+	r.WithholdAll("the pair tests did not finish")
 	r.Culprits = slices.DeleteFunc(r.Culprits, func(c Culprit) bool { return c.Kind == All || c.Kind == Leaf })
 }
 
@@ -84,7 +84,7 @@ func (r *Report) haveFailedTogether(slowed []string) bool {
 // leavesDoubt reports whether a node has neither passed nor failed, or a part is only suspected.
 func (r *Report) leavesDoubt(t *Table) bool {
 	decided := map[string]bool{}
-	for _, name := range r.Good {
+	for _, name := range r.Good() {
 		decided[name] = true
 	}
 	for _, c := range r.Culprits {

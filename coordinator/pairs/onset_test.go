@@ -11,8 +11,8 @@ func TestPortsThatSlowedMidway(t *testing.T) {
 	expectByRule(t, "each node once, in order", "[n0 n1 n4]",
 		slowed(Report{}, "4>0=100 4>2=50 4>3=50 0>2=50 0>3=50 1-0=100 1-2=50 1-3=50 0-2=50 0-3=50"))
 	expectByRule(t, "one machine", "[]", new(Report).SlowedMidway(editedTable(tableOf(twice), markAsOneMachine)))
-	expectByRule(t, "all nodes passed", "[]", slowed(Report{Good: []string{"n0", "n1", "n2", "n3"}}, twice))
-	expectByRule(t, "one node is open", "[n0]", slowed(Report{Good: []string{"n0", "n1", "n2"}}, twice))
+	expectByRule(t, "all nodes passed", "[]", slowed(Report{Cleared: []string{"n0", "n1", "n2", "n3"}}, twice))
+	expectByRule(t, "one node is open", "[n0]", slowed(Report{Cleared: []string{"n0", "n1", "n2"}}, twice))
 	path := Report{Culprits: []Culprit{{Kind: Path, Nodes: []string{"n0", "n2"}}, {Kind: Port, Nodes: []string{"n0"}}}}
 	expectByRule(t, "the end of a path that was fast before", "[n0]", slowed(path, "0-1=100 0-2=50"))
 }

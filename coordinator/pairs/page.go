@@ -51,13 +51,13 @@ func (r *Report) summary(t *Table, culprits []Culprit) string {
 		return fmt.Sprintf("%s; and %d more", strings.Join(clauses, "; "), more)
 	case len(clauses) > 0:
 		return strings.Join(clauses, "; ")
-	case r.Sharing != nil && len(r.Good) == len(t.Nodes):
+	case r.Sharing != nil && len(r.Good()) == len(t.Nodes):
 		return "No node is slow; " + r.Sharing.Summary()
 	case len(r.lackingPorts()) > 0:
 		return "Too few ports on " + textfmt.Some(r.lackingPorts())
 	case r.Found():
 		return "Nothing is slow in one direction; see the bidirectional test"
-	case r.Verdict() == record.Pass, len(r.Culprits) == 0 && len(r.Good) == len(t.Nodes):
+	case r.Verdict() == record.Pass, len(r.Culprits) == 0 && len(r.Good()) == len(t.Nodes):
 		return "No node is slow"
 	case r.Doubt != "":
 		return "Unknown: " + r.Doubt

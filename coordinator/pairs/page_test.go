@@ -104,7 +104,7 @@ func TestRowsAndColumnsThatAMatrixHighlights(t *testing.T) {
 	expectByRule(t, "inconclusive", "[] []", highlighted(receiving)...)
 
 	table.Title = "title"
-	r := &Report{Good: table.Nodes, Levels: []Level{{Typical: 48, Slow: 45}, {Direction: Both, Typical: 46, Slow: 43}}}
+	r := &Report{Cleared: table.Nodes, Levels: []Level{{Typical: 48, Slow: 45}, {Direction: Both, Typical: 46, Slow: 43}}}
 	for i, want := range []string{"title false true 48 45", "title true true 46 43"} {
 		v := r.MatrixVerdicts(table)[i]
 		expectByRule(t, "each direction has its level", want, v.Title, v.Bidirectional, v.Passed, v.Typical, v.SlowBelow)
@@ -121,10 +121,10 @@ func TestHeadingOfAMatrixStatesTheVerdict(t *testing.T) {
 		return terms(Report{Culprits: slices.Repeat([]Culprit{c}, times)})
 	}
 	all, one, shared := table.Nodes, table.Nodes[:1], &Sharing{Ratio: 2}
-	expectByRule(t, "passed", "[No node] [No node]", terms(Report{Good: one}), terms(Report{Good: all, Unmeasured: []string{"x"}}))
-	expectByRule(t, "shared links", "[No node 2:1] [Unknown]", terms(Report{Good: all, Sharing: shared}), terms(Report{Sharing: shared}))
+	expectByRule(t, "passed", "[No node] [No node]", terms(Report{Cleared: one}), terms(Report{Cleared: all, Unmeasured: []string{"x"}}))
+	expectByRule(t, "shared links", "[No node 2:1] [Unknown]", terms(Report{Cleared: all, Sharing: shared}), terms(Report{Sharing: shared}))
 	expectByRule(t, "inconclusive", "[Unknown doubt]",
-		terms(Report{Good: all, Doubt: "doubt", Culprits: []Culprit{{Verdict: record.Unknown}}}))
+		terms(Report{Cleared: all, Doubt: "doubt", Culprits: []Culprit{{Verdict: record.Unknown}}}))
 	expectByRule(t, "three parts are named", "[n1 n1 n1] [n1 n1 n1 1 more]", failed(3, Culprit{Kind: Node}), failed(4, Culprit{Kind: Node}))
 	for want, c := range map[string]Culprit{
 		"[bidirectional]":    {Kind: Node, Direction: Both},

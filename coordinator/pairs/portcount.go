@@ -2,7 +2,6 @@ package pairs
 
 import (
 	"fmt"
-	"slices"
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -47,7 +46,6 @@ func (t *Table) flagFewerPorts(r *Report) {
 	for _, node := range t.portCounts.Lacking {
 		verdicts[node] = record.Fail
 	}
-	r.Good = slices.DeleteFunc(r.Good, func(node string) bool { return verdicts[node] == record.Fail })
 	for _, node := range t.Nodes {
 		verdict, hasFewer := verdicts[node]
 		if !hasFewer {

@@ -16,8 +16,8 @@ func TestLossThatEndsPassesOnlyIfItWasShort(t *testing.T) {
 			nodes, rails, from := 6+int(seed%9), 1+rng.IntN(3), 4+35*rng.Float64()
 			for seconds, wantGood := range map[float64]int{10 + 45*rng.Float64(): nodes, 62 + 40*rng.Float64(): 0} {
 				r, _ := judgeOverTime(t, nodes, rails, slowWhen(0.5, has, between(from, from+seconds)))
-				if len(r.Good) != wantGood || failedAlone(r) != nil {
-					t.Errorf("%s of %d × %d, %.0f s from %.0f s: %v pass, and %v fail", name, nodes, rails, seconds, from, r.Good, failedAlone(r))
+				if len(r.Good()) != wantGood || failedAlone(r) != nil {
+					t.Errorf("%s of %d × %d, %.0f s from %.0f s: %v pass, and %v fail", name, nodes, rails, seconds, from, r.Good(), failedAlone(r))
 				}
 			}
 		}
@@ -34,8 +34,8 @@ func TestLossIsTimedByTheClock(t *testing.T) {
 			for seconds, wantGood := range map[float64]int{60 - longTest - 30*rng.Float64(): nodes, 61 + longTest + 40*rng.Float64(): 0} {
 				f := newTimedFabric(nodes, rails, slowWhen(share, has, between(from, from+seconds)))
 				f.longTest = longTest
-				if r, _ := f.judge(t, 0, limitOf40()); len(r.Good) != wantGood || failedAlone(r) != nil {
-					t.Errorf("%s, seed %d, %.0f s from %.0f s: %v pass, and %v fail", name, seed, seconds, from, r.Good, failedAlone(r))
+				if r, _ := f.judge(t, 0, limitOf40()); len(r.Good()) != wantGood || failedAlone(r) != nil {
+					t.Errorf("%s, seed %d, %.0f s from %.0f s: %v pass, and %v fail", name, seed, seconds, from, r.Good(), failedAlone(r))
 				}
 			}
 		}
@@ -82,7 +82,7 @@ func (loss sharedLoss) passes(t *testing.T, fabric timedLeaves, seed uint64, min
 	if failed := failedAlone(r); failed != nil {
 		t.Errorf("%s, seed %d: %v fail", loss.name, seed, failed)
 	}
-	return len(r.Good) == len(f.Nodes)
+	return len(r.Good()) == len(f.Nodes)
 }
 
 // A series can avoid an uplink, and collisions hide when a loss began. So a shorter loss can hold nodes back. A long one can pass if no
@@ -128,7 +128,7 @@ func TestDeepLossInTheLastReplayExtendsTheRounds(t *testing.T) {
 	for seed := range seedsOf(20) {
 		f := newTwoLeaves(2*seed + 1)
 		r := f.judgeWith(t, MinLongRounds, slowest(f.shareOfUplink, slowWhen(0.1, f.crosses, after(55+float64(seed%5)))))
-		if len(r.Culprits) != 1 || !r.Culprits[0].SharedLoss || len(r.Good) == len(f.Nodes) {
+		if len(r.Culprits) != 1 || !r.Culprits[0].SharedLoss || len(r.Good()) == len(f.Nodes) {
 			t.Errorf("seed %d: %+v", seed, r.Findings())
 		}
 	}
@@ -142,8 +142,8 @@ func TestSharedUplinkHidesNoLossOfAllPairs(t *testing.T) {
 			f.longTest = 3
 			r := f.judgeWith(t, 0, product(f.shareOfUplink, slowWhen(0.5, anyPair, between(from, from+seconds))))
 			isTimed := !wantAll || r.Sharing.ReliableGroups(f.Nodes) != nil
-			if isTimed && (len(r.Good) == len(f.Nodes)) != wantAll || failedAlone(r) != nil {
-				t.Errorf("seed %d, %g s: %v pass, and %v fail", seed, seconds, r.Good, failedAlone(r))
+			if isTimed && (len(r.Good()) == len(f.Nodes)) != wantAll || failedAlone(r) != nil {
+				t.Errorf("seed %d, %g s: %v pass, and %v fail", seed, seconds, r.Good(), failedAlone(r))
 			}
 		}
 	}
@@ -157,8 +157,8 @@ func TestLossOfAnUplinkIsTimedByTheClock(t *testing.T) {
 		for seconds, wantAll := range map[float64]bool{45: true, 70: false} {
 			f := newTimedFabric(nodes, 1, slowWhen(0.5, crosses, between(from, from+seconds)))
 			f.longTest = longTest
-			if r, _ := f.judge(t, 0, limitOf40()); (len(r.Good) == nodes) != wantAll || failedAlone(r) != nil {
-				t.Errorf("%d nodes, %g s: %v pass, and %v fail", nodes, seconds, r.Good, failedAlone(r))
+			if r, _ := f.judge(t, 0, limitOf40()); (len(r.Good()) == nodes) != wantAll || failedAlone(r) != nil {
+				t.Errorf("%d nodes, %g s: %v pass, and %v fail", nodes, seconds, r.Good(), failedAlone(r))
 			}
 		}
 	}
@@ -167,8 +167,8 @@ func TestLossOfAnUplinkIsTimedByTheClock(t *testing.T) {
 func TestShortTestsEndALossAfterSixty(t *testing.T) {
 	f := newTimedFabric(4, 1, slowWhen(0.5, anyPair, after(1)))
 	f.longTest = 0.02
-	if r, _ := f.judge(t, 0, limitOf40()); r.Verdict() != record.Fail || len(r.Good) > 0 || len(testsOf(f.Long)) > 3*MinLongRounds+63 {
-		t.Errorf("%s after %d tests, and %v pass", r.Verdict(), len(testsOf(f.Long)), r.Good)
+	if r, _ := f.judge(t, 0, limitOf40()); r.Verdict() != record.Fail || len(r.Good()) > 0 || len(testsOf(f.Long)) > 3*MinLongRounds+63 {
+		t.Errorf("%s after %d tests, and %v pass", r.Verdict(), len(testsOf(f.Long)), r.Good())
 	}
 }
 
@@ -194,7 +194,7 @@ func TestPortThatIsStillSlowIsTriedFirst(t *testing.T) {
 		late, unsteady := slowWhen(0.5, onNode1, after(5+40*rng.Float64())), slowWhen(0.5, port{4, 0}.isEndOf, spellsFrom(19*rng.Float64()))
 		r, _ := judgeOverTime(t, 8+rng.IntN(4), 1, slowest(late, unsteady))
 		if standingOf(r, "n1") != nodeFails || standingOf(r, "n4") == nodePasses {
-			t.Errorf("seed %d: %v fail, and %v pass", seed, failedAlone(r), r.Good)
+			t.Errorf("seed %d: %v fail, and %v pass", seed, failedAlone(r), r.Good())
 		}
 		bothFail += stats.Bit(slices.Equal(failedAlone(r), []string{"n1", "n4"}))
 	}
@@ -210,8 +210,8 @@ func TestLossOfAFullUplinkOverTCP(t *testing.T) {
 		f.streamed = false
 		isFull := func(s Sample) bool { return f.shareOfLeaf(0, s) < 1 }
 		r := f.judgeWith(t, MinLongRounds, product(f.shareOfUplink, slowWhen(share, isFull, after(1))))
-		if (len(r.Good) == len(f.Nodes)) != wantAll {
-			t.Errorf("%g remains: %v pass; %+v", share, r.Good, r.Findings())
+		if (len(r.Good()) == len(f.Nodes)) != wantAll {
+			t.Errorf("%g remains: %v pass; %+v", share, r.Good(), r.Findings())
 		}
 	}
 }
@@ -222,8 +222,8 @@ func TestJitterHidesNoSmallLossOfANode(t *testing.T) {
 		jitter := func(Sample, float64) float64 { return 1 + 0.003*rng.NormFloat64() }
 		f := newTimedFabric(8, 1, product(jitter, slowWhen(0.88, onNode1, after(10))))
 		f.streamed = seed%2 == 0
-		if r, _ := f.judge(t, 0, limitOf40()); standingOf(r, "n1") != nodeIsHeld || len(r.Good) != 7 {
-			t.Errorf("seed %d: %v pass", seed, r.Good)
+		if r, _ := f.judge(t, 0, limitOf40()); standingOf(r, "n1") != nodeIsHeld || len(r.Good()) != 7 {
+			t.Errorf("seed %d: %v pass", seed, r.Good())
 		}
 	}
 }
@@ -238,7 +238,7 @@ func TestSharedUplinkHidesNoSmallLossOfANode(t *testing.T) {
 			continue
 		}
 		if withLeaves++; standingOf(r, "n1") != nodeIsHeld {
-			t.Errorf("seed %d: %v pass", seed, r.Good)
+			t.Errorf("seed %d: %v pass", seed, r.Good())
 		}
 	}
 	if withLeaves == 0 {
@@ -253,8 +253,8 @@ func TestCollisionsHideNoDeepLossOfAPath(t *testing.T) {
 		ends := roundsToRepeat(len(f.Nodes), 0)[0][0]
 		onPath := func(s Sample) bool { return nodesOf(s) == pairOf(ends[0], ends[1]) && (s.A == ends[0] || seed%2 == 0) }
 		r := f.judgeWith(t, MinLongRounds, slowest(f.shareOfUplink, slowWhen(0.05, onPath, after(10))))
-		if slices.Contains(r.Good, f.Nodes[ends[0]]) && slices.Contains(r.Good, f.Nodes[ends[1]]) || failedAlone(r) != nil {
-			t.Errorf("seed %d: %v pass; %+v", seed, r.Good, r.Findings())
+		if slices.Contains(r.Good(), f.Nodes[ends[0]]) && slices.Contains(r.Good(), f.Nodes[ends[1]]) || failedAlone(r) != nil {
+			t.Errorf("seed %d: %v pass; %+v", seed, r.Good(), r.Findings())
 		}
 	}
 }
@@ -264,7 +264,7 @@ func TestNoiseOfOtherRailsHidesNoLoss(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 17))
 		dips := slowWhen(0.5, func(s Sample) bool { return s.Rail > 0 && rng.Float64() < 0.02 }, after(4))
 		r, _ := judgeOverTime(t, 8, 8, slowest(dips, slowWhen(0.88, port{1, 0}.isEndOf, after(10))))
-		if slices.Contains(r.Good, "n1") {
+		if slices.Contains(r.Good(), "n1") {
 			t.Errorf("seed %d: %+v", seed, r.Findings())
 		}
 	}

@@ -87,7 +87,7 @@ const (
 type Report struct {
 	Levels     []Level   `json:"levels"`
 	Culprits   []Culprit `json:"culprits"`
-	Good       []string  `json:"good,omitempty"`       // nodes whose measured ports all reached the level
+	Cleared    []string  `json:"-"`                    // nodes whose measured ports all reached the level; see Good
 	Unmeasured []string  `json:"unmeasured,omitempty"` // nodes that the input names without a measurement
 	Doubt      string    `json:"doubt,omitempty"`      // why nodes that are not flagged do not pass either
 	Next       []Probe   `json:"next,omitempty"`       // measurements, each to run alone, that would raise the confidence
@@ -100,27 +100,21 @@ type Report struct {
 	Open    *OpenPairs          `json:"-"`                          // nil if there are none
 	Busy    conclusion.BusyCPUs `json:"-"`
 
-	HasOtherTraffic bool `json:"-"` // it keeps all nodes from passing; Fabric has its finding
+	LineGBps        float64 `json:"-"` // the line rate, if it is the only reference and some pairs miss it
+	HasOtherTraffic bool    `json:"-"` // it keeps all nodes from passing; Fabric has its finding
 
-	HasOpenLoss bool   `json:"-"` // something is slower than at first, but not yet for long enough
-	needs       needs  // see Search
-	slowLater   bool   // a part was slow only in a later test
-	partial     bool   // some ports were measured only under contention, or with conflicting results
-	judged      *Table // the samples by which the nodes were judged; nil: all
-}
-
-// HoldBusy keeps the nodes from passing whose ports could not be timed.
-func (r *Report) HoldBusy(more conclusion.BusyCPUs) {
-	if len(more.Nodes) > 0 {
-		r.Busy = r.Busy.With(more)
-		r.Good, r.Doubt, r.partial = slices.DeleteFunc(r.Good, more.HoldsBack), r.Busy.String(), true
-	}
+	HasOpenLoss bool  `json:"-"` // something is slower than at first, but not yet for long enough
+	needs       needs // see Search
+	slowLater   bool  // a part was slow only in a later test
+	withheld    []withholding
+	atLineRate  []string // nodes whose interface is full, in a test without a limit
+	judged      *Table   // the samples by which the nodes were judged; nil: all
 }
 
 // Verdict returns the verdict on the whole table.
 func (r *Report) Verdict() record.Verdict {
 	v := record.Pass
-	if len(r.Good) == 0 || len(r.Unmeasured) > 0 || r.partial {
+	if len(r.Good()) == 0 || len(r.Unmeasured) > 0 || len(r.withheld) > 0 {
 		v = record.Unknown
 	}
 	for _, c := range r.Culprits {

@@ -21,7 +21,7 @@ func (s standing) String() string { return []string{"passed", "held back", "fail
 
 func standingOf(r *Report, node string) standing {
 	switch {
-	case slices.Contains(r.Good, node):
+	case slices.Contains(r.Good(), node):
 		return nodePasses
 	case slices.Contains(failedAlone(r), node):
 		return nodeFails
@@ -80,7 +80,7 @@ func TestMoreHealthyPortsBringNoMoreFalseAlarms(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 14))
 			f := newTimedFabric(size.nodes, size.rails, slowWhen(0.5, func(Sample) bool { return rng.Float64() < 0.04 }, after(1)))
 			r, _ := f.judge(t, usualRounds, limitOf40())
-			if len(r.Good) < size.nodes {
+			if len(r.Good()) < size.nodes {
 				alarms++
 			}
 			if failedAlone(r) != nil || len(f.trials) > 2*maxFruitless { // each trial is another chance of an alarm

@@ -259,9 +259,7 @@ func (c *contention) withholdUnjudged(r *Report, view *Table) {
 	}
 	for u, best := range c.best {
 		if n, _, _ := c.t.splitUnit(u); best > 0 && !judged[u] {
-			r.Good = slices.DeleteFunc(r.Good, func(name string) bool { return name == c.t.Nodes[n] })
-			r.Doubt = "some ports were measured only while they shared a link; raise --budget"
-			r.partial = true
+			r.Withhold(c.t.Nodes[n:n+1], "some ports were measured only while they shared a link; raise --budget")
 		}
 	}
 }

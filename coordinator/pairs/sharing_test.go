@@ -150,8 +150,8 @@ func (f *leafFabric) run(t *testing.T) (r *Report, extra int) {
 
 // problem returns what is wrong with a report on f, or "".
 func (f *leafFabric) problem(r *Report, ratio float64, want []string) string {
-	if got := slices.Compact(subjects(r)); !slices.Equal(got, want) || len(r.Good) != len(f.names)-len(want) {
-		return fmt.Sprintf("culprits %q and %d good nodes, expected %q", got, len(r.Good), want)
+	if got := slices.Compact(subjects(r)); !slices.Equal(got, want) || len(r.Good()) != len(f.names)-len(want) {
+		return fmt.Sprintf("culprits %q and %d good nodes, expected %q", got, len(r.Good()), want)
 	}
 	s := r.Sharing
 	if s == nil {
@@ -213,8 +213,8 @@ func TestOversubscriptionFailsOnlyAgainstAnExpectation(t *testing.T) {
 		f := newLeafFabric(1, 6, 1, 3, 3, false)
 		f.limit = Limits{GBps: 45, BothGBps: 43, Oversubscription: expected}
 		r, _ := f.run(t)
-		if r.Verdict() != want || r.Found() != (want == record.Fail) || len(r.Good) != 6 {
-			t.Errorf("at most %g:1: %s, %d good nodes; expected %s and 6", expected, r.Verdict(), len(r.Good), want)
+		if r.Verdict() != want || r.Found() != (want == record.Fail) || len(r.Good()) != 6 {
+			t.Errorf("at most %g:1: %s, %d good nodes; expected %s and 6", expected, r.Verdict(), len(r.Good()), want)
 		}
 		var text strings.Builder
 		const summary = "3:1 oversubscribed: the uplink between {n0, n1, n2} and {n3, n4, n5} carries "
@@ -313,15 +313,15 @@ func TestContendedPortsDoNotPass(t *testing.T) {
 		return f.measure(pairs, w)
 	})
 	r, _ := Judge(f.table, f.limit)
-	if !errors.Is(err, io.EOF) || r.Sharing == nil || r.Verdict() != record.Unknown || r.Found() || len(r.Good) > 48 {
-		t.Errorf("%v: %s with %d good nodes and culprits %q", err, r.Verdict(), len(r.Good), subjects(r))
+	if !errors.Is(err, io.EOF) || r.Sharing == nil || r.Verdict() != record.Unknown || r.Found() || len(r.Good()) > 48 {
+		t.Errorf("%v: %s with %d good nodes and culprits %q", err, r.Verdict(), len(r.Good()), subjects(r))
 	}
 }
 
 func TestHalfRateUplinkIsReportedAsHalf(t *testing.T) {
 	f := newLeafFabric(1, 6, 1, 3, 6, false)
 	r, _ := f.run(t)
-	if len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink || r.Verdict() != record.Fail || len(r.Good) != 6 ||
+	if len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink || r.Verdict() != record.Fail || len(r.Good()) != 6 ||
 		math.Abs(r.Culprits[0].GBps/f.level-0.5) > 0.02 {
 		t.Fatalf("%+v, expected an uplink at half of the rate", r)
 	}
@@ -341,7 +341,7 @@ func TestOneOversubscribedLeaf(t *testing.T) {
 			f.tellLeaves()
 		}
 		r, _ := f.run(t)
-		if r.Sharing == nil || len(r.Sharing.Groups) == 0 || len(r.Good) != 64 {
+		if r.Sharing == nil || len(r.Sharing.Groups) == 0 || len(r.Good()) != 64 {
 			t.Fatalf("leaves known: %v: %+v", known, r)
 		}
 		g := r.Sharing.worstGroups()[0]
@@ -379,7 +379,7 @@ func TestFarBelowLineRate(t *testing.T) {
 			t.Fatal(err)
 		}
 		warned := slices.ContainsFunc(r.Findings(), func(f record.Finding) bool { return f.ID == findingid.LineRate })
-		if r.Verdict() != c.want || warned != (c.want == record.Warn) || r.Found() || len(r.Good) != 6 {
+		if r.Verdict() != c.want || warned != (c.want == record.Warn) || r.Found() || len(r.Good()) != 6 {
 			t.Errorf("%+v: %s, %+v", c, r.Verdict(), r.Findings())
 		}
 	}
@@ -441,7 +441,7 @@ func TestFindingAboutOversubscription(t *testing.T) {
 func TestSharedLinksAreReportedApartFromNodes(t *testing.T) {
 	const together = "0-1=50 2-3=50 4-5=50;"
 	r := tableOf(together + together + "0-1=100; 2-3=100; 4-5=100").judgeFabric(Limits{Oversubscription: 1.5})
-	expectByRule(t, "fast alone", "fail 2 6 3 0", r.Verdict(), r.Sharing.Ratio, len(r.Good), len(r.judged.Bandwidth), len(r.Culprits))
+	expectByRule(t, "fast alone", "fail 2 6 3 0", r.Verdict(), r.Sharing.Ratio, len(r.Good()), len(r.judged.Bandwidth), len(r.Culprits))
 	r = tableOf(together + together + "0-2=50 1-3=50; 0-3=50 1-2=50; 0-1=70; 2-3=70; 4-6=100; 5-19=100").judgeFabric(Limits{})
 	expectByRule(t, "slow even alone, and no groups explain it", "true 0", r.Sharing == nil, len(r.Fabric))
 	r = tableOf(together + together + "0-1=70; 2-3=70; 4-6=100; 5-7=100").judgeFabric(Limits{})
@@ -452,9 +452,9 @@ func TestSharedLinksAreReportedApartFromNodes(t *testing.T) {
 	table := tableOf("0-1=1 2-3=1")
 	c := &contention{t: table, best: make([]float64, 12)}
 	c.best[table.unit(0, 0, duplex)], c.best[table.unit(2, 0, duplex)] = 50, 0.5
-	r = &Report{Good: slices.Clone(table.Nodes)}
+	r = &Report{Cleared: slices.Clone(table.Nodes)}
 	c.withholdUnjudged(r, tableOf("0-1=1"))
-	expectByRule(t, "measured only under contention", "[n0 n1 n3] unknown true", r.Good, r.Verdict(), r.Doubt != "")
+	expectByRule(t, "measured only under contention", "[n0 n1 n3] unknown true", r.Good(), r.Verdict(), r.Doubt != "")
 }
 
 func TestRailsThatShareAPort(t *testing.T) {

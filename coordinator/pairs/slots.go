@@ -66,7 +66,7 @@ func (t *Table) viewsOfLikeRails(l Limits) iter.Seq2[*Table, Limits] {
 	}
 }
 
-// judge compares only the rails that have the same limits. A node is good if it is so on all.
+// judge compares only the rails that have the same limits. A node is cleared if it is so on all.
 func (t *Table) judge(limits Limits) (r *Report) {
 	for view, l := range t.viewsOfLikeRails(limits) {
 		own := view.judgeLikeRails(l)
@@ -87,7 +87,7 @@ func (t *Table) judge(limits Limits) (r *Report) {
 // merge adds the report on other rails.
 func (r *Report) merge(other *Report) {
 	r.Levels, r.Culprits = append(r.Levels, other.Levels...), append(r.Culprits, other.Culprits...)
-	r.Good = sliceutil.Filter(r.Good, func(node string) bool { return slices.Contains(other.Good, node) })
+	r.Cleared = sliceutil.Filter(r.Cleared, func(node string) bool { return slices.Contains(other.Cleared, node) })
 	r.Next, r.Notes = append(r.Next, other.Next...), sliceutil.Distinct(append(r.Notes, other.Notes...))
 	if r.Open != nil && other.Open != nil {
 		r.Open.ToRepeat = append(r.Open.ToRepeat, other.Open.ToRepeat...)

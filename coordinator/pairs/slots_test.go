@@ -18,8 +18,8 @@ func TestRailHasTheLimitOfMostNodes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.Verdict() != want || (len(r.Good) == 5) != (want == record.Pass) {
-			t.Errorf("rail 0 at %g GB/s: %s, expected %s; good: %q", gbps, r.Verdict(), want, r.Good)
+		if r.Verdict() != want || (len(r.Good()) == 5) != (want == record.Pass) {
+			t.Errorf("rail 0 at %g GB/s: %s, expected %s; good: %q", gbps, r.Verdict(), want, r.Good())
 		}
 	}
 }

@@ -36,7 +36,6 @@ func (t *Table) flagSubstitutes(r *Report) {
 			c.downgrade("that rail is down on all nodes: a switch has failed, or it is not cabled")
 		}
 		r.Culprits = append(r.Culprits, c)
-		r.Good = slices.DeleteFunc(r.Good, c.implicates)
 	}
 	var alone []string
 	for n, name := range t.Nodes {

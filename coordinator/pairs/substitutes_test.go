@@ -32,7 +32,7 @@ func TestVerdictOnPortsThatAreDown(t *testing.T) {
 			table.substitutes = append(table.substitutes, record.Substitute{Node: n, Rail: 1, Port: "mlx5_1:1"})
 		}
 		r := reportOf(t, table, Limits{BothGBps: 45})
-		expectByRule(t, rule, c.want+" mlx5_1:1", blamedParts(r.Culprits...), r.Good, r.Doubt != "", r.Culprits[0].Down)
+		expectByRule(t, rule, c.want+" mlx5_1:1", blamedParts(r.Culprits...), r.Good(), r.Doubt != "", r.Culprits[0].Down)
 	}
 }
 

@@ -71,7 +71,7 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 		writeFinding(&b, f, color)
 	}
 	switch {
-	case len(r.Culprits) == 0 && len(r.Good) == 0:
+	case len(r.Culprits) == 0 && len(r.Good()) == 0:
 		fmt.Fprintf(&b, "unknown: no straggler, but %s\n", cmp.Or(r.Doubt, "no node passed"))
 	case len(r.Culprits) > 0 && !r.Found():
 		b.WriteString("unknown: these measurements neither confirm nor rule out a fault\n")
@@ -84,8 +84,8 @@ func (r *Report) WriteText(w io.Writer, t *Table, color bool) error {
 		}
 		fmt.Fprintf(&b, "no slow %s was found\n", what)
 	}
-	if len(r.Good) > 0 && len(r.Good) < len(t.Nodes) {
-		fmt.Fprintf(&b, "passed: %s\n", strings.Join(r.Good, " "))
+	if len(r.Good()) > 0 && len(r.Good()) < len(t.Nodes) {
+		fmt.Fprintf(&b, "passed: %s\n", strings.Join(r.Good(), " "))
 	}
 	for _, n := range r.Notes {
 		fmt.Fprintf(&b, "note: %s\n", n)

@@ -44,19 +44,19 @@ func TestTextStatesVerdictsAndNumbers(t *testing.T) {
 		report Report
 		want   string
 	}{
-		"passed":       {Report{Good: all, Notes: []string{"xnote"}}, "[no slow xnote] []"},
-		"GPUs":         {Report{Good: all, Next: next, judged: &Table{GPUs: true}}, "[no slow GPU] []"},
+		"passed":       {Report{Cleared: all, Notes: []string{"xnote"}}, "[no slow xnote] []"},
+		"GPUs":         {Report{Cleared: all, Next: next, judged: &Table{GPUs: true}}, "[no slow GPU] []"},
 		"none passed":  {Report{Doubt: "xdoubt", Next: next}, "[unknown xdoubt to decide xprobe] []"},
-		"an open pair": {Report{Good: all, Open: &OpenPairs{GBps: 44, Slow: 45}}, "[flagged] [44 45]"},
-		"failed":       {Report{Good: all[:1], Culprits: part(record.Fail), Open: &OpenPairs{}}, "[red FAIL n1 n0] [24 45]"},
+		"an open pair": {Report{Cleared: all, Open: &OpenPairs{GBps: 44, Slow: 45}}, "[flagged] [44 45]"},
+		"failed":       {Report{Cleared: all[:1], Culprits: part(record.Fail), Open: &OpenPairs{}}, "[red FAIL n1 n0] [24 45]"},
 		"a warning":    {Report{Culprits: part(record.Warn), Next: next}, "[yellow WARN n1 to confirm xprobe] [24 45]"},
 		"inconclusive": {Report{Culprits: part(record.Unknown), Next: next}, "[yellow UNKNOWN n1 unknown to decide xprobe] [24 45]"},
 		"a cause":      {Report{Culprits: explained}, "[red FAIL xhigh xwhy xcause xlow xfix] [0]"},
-		"the fabric":   {Report{Good: all, Fabric: fabric}, "[PASS yellow WARN red FAIL xwhy xfix no slow] [3 2]"},
-		"ten of 13":    {Report{Good: all, Next: slices.Repeat([]Probe{{Name: "1"}}, 13)}, "[no slow to decide] [1 1 1 1 1 1 1 1 1 1 3]"},
-		"a level":      {Report{Good: all, Levels: level(45, 0)}, "[xrule no slow] [6 50 20]"},
-		"its limit":    {Report{Good: all, Levels: level(45, 0.5)}, "[xrule no slow] [6 50 20 0.5]"},
-		"a matrix": {Report{Good: all, Levels: level(45, 45), judged: tableOf("0>1/1=48")},
+		"the fabric":   {Report{Cleared: all, Fabric: fabric}, "[PASS yellow WARN red FAIL xwhy xfix no slow] [3 2]"},
+		"ten of 13":    {Report{Cleared: all, Next: slices.Repeat([]Probe{{Name: "1"}}, 13)}, "[no slow to decide] [1 1 1 1 1 1 1 1 1 1 3]"},
+		"a level":      {Report{Cleared: all, Levels: level(45, 0)}, "[xrule no slow] [6 50 20]"},
+		"its limit":    {Report{Cleared: all, Levels: level(45, 0.5)}, "[xrule no slow] [6 50 20 0.5]"},
+		"a matrix": {Report{Cleared: all, Levels: level(45, 45), judged: tableOf("0>1/1=48")},
 			"[xrule n0 n1 n0 n1 no slow] [6 50 20 1 48]"},
 	} {
 		var colored, plain strings.Builder

@@ -157,8 +157,9 @@ func (t *Table) judgeBesideTraffic(l Limits) *Report {
 	view := x.undisturbed()
 	r := view.judge(l)
 	r.Culprits = sliceutil.Filter(r.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail && c.Kind != Path })
-	r.Good, r.Next, r.Together, r.Open, r.Notes = nil, nil, nil, nil, nil
-	r.judged, r.HasOtherTraffic, r.Doubt = view, true, "other traffic may have disturbed the pair tests"
+	r.Next, r.Together, r.Open, r.Notes = nil, nil, nil, nil
+	r.judged, r.HasOtherTraffic = view, true
+	r.WithholdAll("other traffic may have disturbed the pair tests")
 	r.Fabric = append(r.Fabric, x.finding())
 	t.flagFewerPorts(r)
 	return r

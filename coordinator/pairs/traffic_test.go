@@ -96,7 +96,7 @@ func TestOtherTrafficFailsOnlyAPortThatIsSlowItself(t *testing.T) {
 			r := f.refine(t, 0, l)
 			isFinal := len(r.Next) == 0 && r.SlowedMidway(&f.Table) == nil && (&Search{LongRounds: 48}).Next(&f.Table, r) == nil
 			isOneFinding := len(r.Fabric) == 1 && r.Fabric[0].Remedy == TrafficRemedy && len(r.Culprits) == len(c.failed)
-			if !r.HasOtherTraffic || !r.Found() || len(r.Good) > 0 || !isFinal || !isOneFinding || !slices.Equal(failedAlone(r), c.failed) {
+			if !r.HasOtherTraffic || !r.Found() || len(r.Good()) > 0 || !isFinal || !isOneFinding || !slices.Equal(failedAlone(r), c.failed) {
 				t.Errorf("%s, seed %d: %v fail, expected %v beside other traffic: %+v", name, seed, failedAlone(r), c.failed, r.Findings())
 			}
 		}
@@ -117,7 +117,7 @@ func TestWhatIsNotOtherTraffic(t *testing.T) {
 		return func(f *timedFabric, s Sample) float64 { return share(s, f.now) }
 	}
 	isUplink := func(r *Report) bool { return len(r.Culprits) == 1 && r.Culprits[0].Kind == Uplink && r.Found() }
-	isShared := func(r *Report) bool { return r.Sharing != nil && len(r.Good) == 8 }
+	isShared := func(r *Report) bool { return r.Sharing != nil && len(r.Good()) == 8 }
 	failsNoNode := func(r *Report) bool { return failedAlone(r) == nil }
 	var seeds []uint64
 	for seed := range uint64(40) {
@@ -145,7 +145,7 @@ func TestWhatIsNotOtherTraffic(t *testing.T) {
 			f := newTimedFabric(8, 2, nil)
 			f.share = func(s Sample, _ float64) float64 { return c.share(f, s) * (1 - 0.015*noise.Float64()) }
 			if r := f.refine(t, 0, limitOf47()); r.HasOtherTraffic || !c.want(r) {
-				t.Errorf("%s, seed %d: %d nodes pass, and the findings are %+v", name, seed, len(r.Good), r.Findings())
+				t.Errorf("%s, seed %d: %d nodes pass, and the findings are %+v", name, seed, len(r.Good()), r.Findings())
 			}
 		}
 	}
@@ -269,7 +269,7 @@ func TestNodesThatWereSlowWithEveryoneMeet(t *testing.T) {
 	const nodes, rounds = 34, 12
 	isLast := func(n int) bool { return n >= nodes-2 }
 	uplink := newTimedFabric(nodes, 1, slowWhen(0.6, func(s Sample) bool { return isLast(s.A) != isLast(s.B) }, always))
-	if r := uplink.refine(t, rounds, limitOf40()); len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink || len(r.Good) != nodes {
+	if r := uplink.refine(t, rounds, limitOf40()); len(r.Culprits) != 1 || r.Culprits[0].Kind != Uplink || len(r.Good()) != nodes {
 		t.Errorf("expected only an uplink: %+v", r.Findings())
 	}
 	cables := newTimedFabric(nodes, 1, slowWhen(0.6, func(s Sample) bool { return isLast(s.A) || isLast(s.B) }, always))
@@ -367,7 +367,7 @@ func TestLaterSearchBesideASlowUplinkFailsAPortOnlyByItsTrial(t *testing.T) {
 	} {
 		port := Culprit{Kind: Port, Nodes: []string{"n1"}, Verdict: record.Fail, GBps: 24, Want: 45, Unsteady: c.dips}
 		both := c.first.WithFindingsOf(&Report{Culprits: []Culprit{port}})
-		if fails := failedAlone(both) != nil; fails != c.fails || both.HoldsBack("n1") == c.fails {
+		if fails := failedAlone(both) != nil; fails != c.fails || both.Suspects("n1") == c.fails {
 			t.Errorf("%s: %+v", name, both.Findings())
 		}
 	}

@@ -75,8 +75,8 @@ func TestEvidenceOfATrial(t *testing.T) {
 		{"the control was too fast in one round", twelveTimes, inTests(1.5, 1, 1, 3), record.Fail, 5},
 		{"the control is slow as often", twelveTimes, inTests(0.25, 1, 12, 12), record.Pass, 6},
 	} {
-		if r := judgeTrial(t, c.suspect, c.control); r.Verdict() != c.want || len(r.Good) != c.good {
-			t.Errorf("%s: %s, and %v pass", c.name, r.Verdict(), r.Good)
+		if r := judgeTrial(t, c.suspect, c.control); r.Verdict() != c.want || len(r.Good()) != c.good {
+			t.Errorf("%s: %s, and %v pass", c.name, r.Verdict(), r.Good())
 		}
 	}
 	c := judgeTrial(t, twelveTimes, steady).Culprits[0]
@@ -159,8 +159,8 @@ func TestWorstPartnerAloneHoldsASuspectBack(t *testing.T) {
 	}
 	suspect := slowIf(func(c score, i int) bool { return i < c.strikes })
 	control := slowIf(func(c score, i int) bool { return i >= c.strikes && i < c.strikes+c.ofControl })
-	if r := judgeTrial(t, suspect, control); !r.HoldsBack("n0") {
-		t.Errorf("%s, and %v pass", r.Verdict(), r.Good)
+	if r := judgeTrial(t, suspect, control); !r.Suspects("n0") {
+		t.Errorf("%s, and %v pass", r.Verdict(), r.Good())
 	}
 }
 

@@ -31,14 +31,6 @@ type Dips struct {
 
 func (d *Dips) String() string { return fmt.Sprintf("in %d of %d tests", d.Slow, d.Tests) }
 
-// HoldsBack reports whether the node is a suspect, by a port or by a shared loss: the evidence is too weak to fail it, and too strong
-// to pass it. r may be nil.
-func (r *Report) HoldsBack(node string) bool {
-	return r != nil && slices.ContainsFunc(r.Culprits, func(c Culprit) bool {
-		return c.Verdict == record.Warn && (c.isInOneNode() || c.SharedLoss) && c.implicates(node)
-	})
-}
-
 // HasUnsteady reports whether a part is slow only at times.
 func (r *Report) HasUnsteady() bool {
 	return r.slowLater || slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Unsteady != nil })
@@ -83,7 +75,7 @@ func (t *Table) withUnsteady(r *Report, l Limits) *Report {
 		view.Bandwidth = sliceutil.Filter(t.Bandwidth, func(s Sample) bool {
 			return s.Value <= FailedGBps || !straggler.PairBandwidth.Slow(q.share(s), 1) || !q.known.hasEndOf(s) || alwaysSlow.hasEndOf(s)
 		})
-		if again := view.judgeWithLineRate(l); len(again.Good) >= len(r.Good) { // fewer samples can lose the proof of a shared link
+		if again := view.judgeWithLineRate(l); len(again.Good()) >= len(r.Good()) { // fewer samples can lose the proof of a shared link
 			r = again
 		}
 	}

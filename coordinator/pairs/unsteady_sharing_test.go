@@ -82,7 +82,7 @@ func TestSharedLinksHoldNoNodeBack(t *testing.T) {
 	for seed := range seedsOf(40) {
 		f := newTwoLeaves(seed)
 		f.longTest = float64(1 + seed%5)
-		if r := f.judgeWith(t, RetestLongRounds, f.shareOfUplink); len(r.Good) != len(f.Nodes) {
+		if r := f.judgeWith(t, RetestLongRounds, f.shareOfUplink); len(r.Good()) != len(f.Nodes) {
 			t.Errorf("seed %d: %+v", seed, r.Findings())
 		}
 	}
@@ -93,7 +93,7 @@ func TestSharedLinksHideNoPort(t *testing.T) {
 		for seed := range seedsOf(20) {
 			f := newTwoLeaves(seed)
 			r := f.judgeWith(t, 0, slowest(f.shareOfUplink, slowWhen(0.4, port{1, 0}.isEndOf, isSlow)))
-			if !slices.Equal(failedAlone(r), []string{"n1"}) || len(r.Good) != len(f.Nodes)-1 {
+			if !slices.Equal(failedAlone(r), []string{"n1"}) || len(r.Good()) != len(f.Nodes)-1 {
 				t.Errorf("slow %s, seed %d: %+v", name, seed, r.Findings())
 			}
 		}
@@ -105,7 +105,7 @@ func TestSharedLinksThatBecomeSlowDoNotPass(t *testing.T) {
 		for _, seconds := range []float64{65, 3600} {
 			f, from := newTwoLeaves(seed), float64(2*seed)
 			r := f.judgeWith(t, 0, product(f.shareOfUplink, slowWhen(0.5, f.crosses, between(from, from+seconds))))
-			if !r.Found() || len(r.Good) == len(f.Nodes) || failedAlone(r) != nil {
+			if !r.Found() || len(r.Good()) == len(f.Nodes) || failedAlone(r) != nil {
 				t.Errorf("seed %d, %g s: %+v", seed, seconds, r.Findings())
 			}
 		}

@@ -40,8 +40,8 @@ func TestSlowAtTimes(t *testing.T) {
 	} {
 		r, _ := judgeOverTime(t, c.nodes, c.rails, c.share)
 		subjects := sliceutil.Map(sliceutil.Pointers(r.Culprits), (*Culprit).Subject)
-		if strings.Join(subjects, "; ") != c.subject || r.Verdict() != c.verdict || slices.Contains(r.Good, "n1") != (c.subject == "") {
-			t.Errorf("%s: %s of %q, and %v pass; want %s of %q", c.name, r.Verdict(), subjects, r.Good, c.verdict, c.subject)
+		if strings.Join(subjects, "; ") != c.subject || r.Verdict() != c.verdict || slices.Contains(r.Good(), "n1") != (c.subject == "") {
+			t.Errorf("%s: %s of %q, and %v pass; want %s of %q", c.name, r.Verdict(), subjects, r.Good(), c.verdict, c.subject)
 		}
 	}
 }
@@ -50,8 +50,8 @@ func TestUnsteadyPortIsNotTakenForNoise(t *testing.T) {
 	for tenths := 4; tenths <= 18; tenths += 2 {
 		isSlow := func(now float64) bool { return now < float64(tenths)/10 || spellsFrom(5)(now) }
 		r, _ := newTimedFabric(8, 1, slowWhen(0.68, onNode1, isSlow)).judge(t, 0, Limits{})
-		if !slices.Equal(failedAlone(r), []string{"n1"}) || len(r.Good) != 7 {
-			t.Errorf("slow in the first %d tests: %v pass: %s", tenths, r.Good, r.Doubt)
+		if !slices.Equal(failedAlone(r), []string{"n1"}) || len(r.Good()) != 7 {
+			t.Errorf("slow in the first %d tests: %v pass: %s", tenths, r.Good(), r.Doubt)
 		}
 	}
 }
@@ -59,7 +59,7 @@ func TestUnsteadyPortIsNotTakenForNoise(t *testing.T) {
 func TestBothEndsOfASlowPairGetATrial(t *testing.T) {
 	isSlow := func(now float64) bool { return between(6, 9)(now) || spellsFrom(60)(now) }
 	if r, _ := judgeOverTime(t, 8, 4, slowWhen(0.5, onNode1, isSlow)); !slices.Equal(failedAlone(r), []string{"n1"}) {
-		t.Errorf("%v fail, and %v pass", failedAlone(r), r.Good)
+		t.Errorf("%v fail, and %v pass", failedAlone(r), r.Good())
 	}
 }
 
@@ -67,7 +67,7 @@ func TestPortThatLagsOnlyUnderLoadIsHeldBack(t *testing.T) {
 	for nodes := 6; nodes <= 12; nodes++ {
 		f := newTimedFabric(nodes, 1+nodes%3, nil)
 		f.share = slowWhen(0.5, func(s Sample) bool { return port{1, 0}.isEndOf(s) && len(f.running) > 2 }, spellsFrom(5))
-		if r, _ := f.judge(t, 0, limitOf40()); r.Verdict() != record.Warn || !r.HoldsBack("n1") || len(r.Good) != nodes-1 || len(f.trials) != 1 {
+		if r, _ := f.judge(t, 0, limitOf40()); r.Verdict() != record.Warn || !r.Suspects("n1") || len(r.Good()) != nodes-1 || len(f.trials) != 1 {
 			t.Errorf("%d nodes, %d trials: %+v", nodes, len(f.trials), r.Findings())
 		}
 	}
@@ -80,8 +80,8 @@ func TestSuspectWithoutATrialIsNotVerified(t *testing.T) {
 		f.measureUsual(Rounds(8, 0)...)
 		f.measureLong(new(Search).replay(&f.Table, 16))
 		r, isHeld := reportOf(t, &f.Table, limitOf40()), want != record.Pass
-		if r.Verdict() != want || slices.Contains(r.Good, "n1") == isHeld || r.HasUnsteady() != isHeld || len(r.Good) < 7 {
-			t.Errorf("%g slow tests: %s, and %v pass", seconds, r.Verdict(), r.Good)
+		if r.Verdict() != want || slices.Contains(r.Good(), "n1") == isHeld || r.HasUnsteady() != isHeld || len(r.Good()) < 7 {
+			t.Errorf("%g slow tests: %s, and %v pass", seconds, r.Verdict(), r.Good())
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestManyUnsteadyPortsDoNotHideEachOther(t *testing.T) {
 	}
 	r := reportOf(t, &f.Table, limitOf40())
 	for n, name := range f.Nodes {
-		if slices.Contains(r.Good, name) == (n%apart == 0) {
+		if slices.Contains(r.Good(), name) == (n%apart == 0) {
 			t.Errorf("%s is judged wrongly", name)
 		}
 	}
@@ -175,7 +175,7 @@ func TestLagsOfTheUsualRoundsOnlyWarn(t *testing.T) {
 func TestTwoShortBurstsDoNotFailAPort(t *testing.T) {
 	inBursts := func(now float64) bool { return now < 2 || now > 20 && now < 70 }
 	r, _ := judgeOverTime(t, 16, 1, slowWhen(0.5, port{1, 0}.isEndOf, inBursts))
-	if r.Verdict() != record.Warn || !r.HoldsBack("n1") || r.HoldsBack("n0") {
+	if r.Verdict() != record.Warn || !r.Suspects("n1") || r.Suspects("n0") {
 		t.Errorf("%s: %+v", r.Verdict(), r.Findings())
 	}
 }
@@ -195,9 +195,9 @@ func TestSecondSlowPortHidesNoUnsteadyOne(t *testing.T) {
 			faulty := []string{fmt.Sprint("n", first.node), fmt.Sprint("n", second.node)}
 			isFaulty := func(node string) bool { return slices.Contains(faulty, node) }
 			// An odd number of nodes gives one only two partners, which may be those two.
-			if slices.ContainsFunc(r.Good, isFaulty) || !sliceutil.All(failedAlone(r), isFaulty) ||
-				len(r.Good) < nodes-2-nodes%2 {
-				t.Errorf("%s, seed %d: %v are faulty, %v of %d pass, and %v fail", name, seed, faulty, r.Good, nodes, failedAlone(r))
+			if slices.ContainsFunc(r.Good(), isFaulty) || !sliceutil.All(failedAlone(r), isFaulty) ||
+				len(r.Good()) < nodes-2-nodes%2 {
+				t.Errorf("%s, seed %d: %v are faulty, %v of %d pass, and %v fail", name, seed, faulty, r.Good(), nodes, failedAlone(r))
 			}
 		}
 	}

@@ -110,5 +110,5 @@ func TestKnownOpenNodes(t *testing.T) {
 	open, cleared := table.findContention().openNodes()
 	expectValues(t, "[false false true false true] [true false false true false]", open[3:], cleared[3:])
 	r := reportOf(t, table, Limits{})
-	expectValues(t, "[n0 n1 n2 n3 n6] true", r.Good, r.partial)
+	expectValues(t, "[n0 n1 n2 n3 n6] true", r.Good(), len(r.withheld) > 0)
 }

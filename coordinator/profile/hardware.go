@@ -205,10 +205,13 @@ func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.V
 }
 
 // IsFor reports whether a node may be of the profile's type. It is not if it has other GPUs, or a full set of working ports
-// of which none is of the profile's kind.
+// of which none is of the profile's kind. If nobody has stated the hardware, neither is a node that may be built smaller.
 func (p *Profile) IsFor(t record.Topology) bool {
 	if _, fits := p.Hardware(t); !fits {
 		return slices.Contains(p.found.emptied, t.Node)
+	}
+	if p.AsFound && p.mayBeSmaller(t) {
+		return false
 	}
 	if p.NICs == nil || p.NICs.Count == 0 {
 		return true
@@ -218,10 +221,25 @@ func (p *Profile) IsFor(t record.Topology) bool {
 		if !x.Works() {
 			continue
 		}
-		if p.NICs.portsIn(x) > 0 {
+		// Several links do not train down alike, but a node's only link can.
+		mayHaveTrainedDown := p.AsFound && p.NICs.Count == 1 && x.CarriesData() && x.MaxGbps >= p.NICs.Gbps && *x.Gbps < p.NICs.Gbps
+		if p.NICs.portsIn(x) > 0 || mayHaveTrainedDown {
 			return true
 		}
 		others++
 	}
 	return others < p.NICs.Count
+}
+
+// mayBeSmaller reports whether a node has so few of the profile's GPUs or NICs that it may be built that way. Servers come with all
+// or half of a board's devices. A NIC whose port is down is there.
+func (p *Profile) mayBeSmaller(t record.Topology) bool {
+	if len(t.Hidden) > 0 {
+		return false
+	}
+	if g, n := p.GPUs, len(t.GPUs); g != nil && n > 0 && 2*n <= g.Count {
+		return true
+	}
+	isCounted := p.NICs != nil && !p.isOrdered() && t.NoNICs == ""
+	return isCounted && 2*len(p.NICs.candidates(t)) <= p.NICs.Count && p.NICs.workingPorts(t) < p.NICs.Count
 }

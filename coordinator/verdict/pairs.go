@@ -167,7 +167,9 @@ func (f *PairJudge) explain(j judgedTable, own pairRecords) PairTable {
 	gaps := f.gapsOf(&e, sliceutil.Filter(others, profile.IsOpenLimit))
 	e.Why, e.Elsewhere = accept.Explain(&e.Input)
 	e.Pairs.HoldBusy(conclusion.BusyCPUsInLoopbacks(own.results))
-	gaps.withholdPass(e.Pairs)
+	if gaps.doubt != "" {
+		e.Pairs.WithholdAll(gaps.doubt)
+	}
 	e.End = accept.ConcludePairs(e.Input)
 	gaps.conclude(&e.End)
 	e.Why = slices.DeleteFunc(e.Why, func(d accept.Diagnosis) bool { return d.Cause == accept.UnknownCause })

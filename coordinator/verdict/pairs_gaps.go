@@ -150,13 +150,6 @@ func (f *PairJudge) missingPairs(t *pairs.Table, tests []record.Result) string {
 	return fmt.Sprintf("%d of the %s of nodes, whose tests are missing", planned-whole, textfmt.Count(planned, "planned pair"))
 }
 
-// withholdPass keeps the nodes of a report from passing, if there is a doubt.
-func (g pairGaps) withholdPass(r *pairs.Report) {
-	if g.doubt != "" {
-		r.Good, r.Doubt = nil, g.doubt
-	}
-}
-
 // conclude adds the gaps to the conclusion of their table.
 func (g pairGaps) conclude(c *conclusion.Conclusion) {
 	if lines := conclusion.SpeedLines(c.Speed); c.Speed != "" && g.path != conclusion.NoPath {

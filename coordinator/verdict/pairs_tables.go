@@ -50,6 +50,14 @@ func (e *PairTable) HasOutcome() bool {
 	return !(e.isSupplement && hasTooFew && isMerelyUnknown)
 }
 
+// RequireVerdict makes a table incomplete if it has found nothing, but could not tell either. That is for busbw pairs, which is a
+// gate; a report only shows the table.
+func (e *PairTable) RequireVerdict() {
+	if e.HasOutcome() && !e.End.Failed() && e.End.Verdict == record.Unknown {
+		e.End.Incomplete = true
+	}
+}
+
 // severity orders tables by their need for attention.
 func (e *PairTable) severity() int {
 	c := &e.End

@@ -165,7 +165,7 @@ func TestPairsPassOnlyOnTheirPath(t *testing.T) {
 			}
 		}
 		e, _ := explainStored(pairTest("r", c.change), p)
-		hasPassed := len(e.Pairs.Good) > 0
+		hasPassed := len(e.Pairs.Good()) > 0
 		if got := e.End; got.Verdict != c.verdict || hasPassed != (c.verdict == record.Pass) || !namesGap(got, c.gap) {
 			t.Errorf("%s: %+v", name, got)
 		}

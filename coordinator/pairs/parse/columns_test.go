@@ -133,7 +133,7 @@ func TestFailedPairsCount(t *testing.T) {
 		}
 	}
 	r, err := pairs.Judge(read(t, "n1 n2 0\nn1 n3 FAILED\n"), pairs.Limits{})
-	if err != nil || !r.Found() || len(r.Good) > 0 || r.Culprits[0].Kind != pairs.All {
+	if err != nil || !r.Found() || len(r.Good()) > 0 || r.Culprits[0].Kind != pairs.All {
 		t.Errorf("of failures alone: %+v, %v; expected every pair", r, err)
 	}
 }

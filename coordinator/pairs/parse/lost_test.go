@@ -34,7 +34,7 @@ func TestNodesWithLostValuesDoNotPass(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		unknown := slices.DeleteFunc(slices.Clone(table.Nodes), func(n string) bool { return slices.Contains(r.Good, n) })
+		unknown := slices.DeleteFunc(slices.Clone(table.Nodes), func(n string) bool { return slices.Contains(r.Good(), n) })
 		if got := outcome(t, table); !slices.Equal(unknown, want) || strings.HasPrefix(got, "pass") != (want == nil) {
 			t.Errorf("%s, and %v did not pass; expected %v of\n%s", got, unknown, want, text)
 		}

@@ -43,7 +43,7 @@ func judgeFiles(t *testing.T, files map[string]string) string {
 		if err := r.WriteText(&out, table, false); err != nil {
 			t.Fatal(err)
 		}
-		fmt.Fprintf(&out, "%s: %d of %d nodes passed, found %t\n", r.Verdict(), len(r.Good), len(table.Nodes), r.Found())
+		fmt.Fprintf(&out, "%s: %d of %d nodes passed, found %t\n", r.Verdict(), len(r.Good()), len(table.Nodes), r.Found())
 	}
 	return out.String() + strings.Join(input.Notes, "\n")
 }

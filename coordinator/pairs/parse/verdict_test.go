@@ -34,7 +34,7 @@ func TestOperatorsTable(t *testing.T) {
 	if u.Remedy() != "measure next: gn284 with gn632; gn678 with gn404" {
 		t.Errorf("proposed: %s", u.Remedy())
 	}
-	if got := strings.Join(r.Good, " "); got != "gn699 gn632 gn641 gn404" {
+	if got := strings.Join(r.Good(), " "); got != "gn699 gn632 gn641 gn404" {
 		t.Errorf("good nodes: %s", got)
 	}
 	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0],
