@@ -143,6 +143,14 @@ func TestScriptsKeepTheConnections(t *testing.T) {
 	}
 }
 
+func TestEndlessScriptsAreRefused(t *testing.T) {
+	for _, text := range []string{strings.Repeat("(", 200_000), strings.Repeat("if ", 300_000), "a='eval $a'; eval $a"} {
+		if _, _, err := firstVariant([]byte(text), emptyEnv); err == nil || !strings.Contains(err.Error(), "too deeply nested") {
+			t.Errorf("%.20q: %v", text, err)
+		}
+	}
+}
+
 func FuzzScripts(f *testing.F) {
 	f.Add("-x NCCL_ALGO=Ring")
 	f.Add("env:\n- &a {name: NCCL_A, value: 1}\n- *a\ncommand: [sh, -c, 'mpirun -x NCCL_A a']")

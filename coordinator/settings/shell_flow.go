@@ -12,10 +12,12 @@ import (
 
 // Limits on following a script.
 const (
-	maxSteps      = 100_000 // statements
-	maxNesting    = 200     // of statements, functions and scripts
-	maxIterations = 64      // a longer list is treated like one that is not known
-	variablesStep = 50      // copying as many variables counts as a step
+	maxSteps      = 100_000   // statements
+	maxNesting    = 200       // of statements, functions and scripts
+	maxShellText  = 256 << 10 // bytes; with maxBrackets, it bounds the parser's recursion
+	maxBrackets   = 20_000
+	maxIterations = 64 // a longer list is treated like one that is not known
+	variablesStep = 50 // copying as many variables counts as a step
 )
 
 // A shell follows one script. It runs nothing.
@@ -92,6 +94,10 @@ func (s *shell) runScript(text string) *state {
 // runText parses and follows shell text.
 func (s *shell) runText(text string) outcome {
 	s.spend(len(text) / bytesPerStep)
+	if len(text) > maxShellText || strings.Count(text, "(")+strings.Count(text, "{") > maxBrackets {
+		s.spend(maxSteps + 1)
+		return outcome{}
+	}
 	file, err := syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
 	if e, ok := errors.AsType[syntax.ParseError](err); ok {
 		s.fail(s.lineOf(e.Pos), "not a valid shell script: %s", e.Text)
