@@ -77,7 +77,7 @@ func TestSweep(t *testing.T) {
 
 	// --resume repeats a missing launch with the original flags. After that it has nothing to do.
 	loseLaunch(t, files[2])
-	show(exitFound, "17 of 18 launches saved; continue with busbw sweep --resume sweep", "table", "sweep")
+	show(exitFail, "17 of 18 launches saved; continue with busbw sweep --resume sweep", "table", "sweep")
 	again, out, errs := clitest.Command(t, "sweep", "--resume", "sweep", "--format", "json")
 	again.Dir = cmd.Dir
 	if err := again.Run(); clitest.ExitCode(err) != exitOK || strings.Count(errs.String(), "\nlaunch ") != 1 {
