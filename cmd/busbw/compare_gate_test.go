@@ -132,7 +132,7 @@ func TestGateOnLogs(t *testing.T) {
 		{"a missing row", same, skipRow, exitFound, "2 cases that new lost"},
 		{"no row at all", same, hang, exitFound, ""},
 		{"one launch without a row", in(1, hang), in(1, hang), exitOK, ""},
-		{"one launch is cut", same, in(1, stop), exitOK, ""},
+		{"one launch stops, and the next follows", same, in(1, stop), exitFound, ""},
 		{"one launch crashes", same, in(1, crashes), exitFound, ""},
 		{"one launch crashes before its first row", same, in(1, hang), exitFound, ""},
 		{"one launch crashes, and then hangs", same, in(1, both(stop, then(crash+timeLimit))), exitFound, ""},

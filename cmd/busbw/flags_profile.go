@@ -63,5 +63,7 @@ func (f *profileFlags) load(errs io.Writer) (p *profile.Profile, err error) {
 	if p.HasFixedLimits() {
 		warn(errs, []string{"the profile's limits do not follow --network, because none has a percent_of the network or of a port"})
 	}
-	return p.WithNetwork(n), nil
+	p = p.WithNetwork(n)
+	p.Implied = f.name == ""
+	return p, nil
 }

@@ -59,8 +59,8 @@ func TestNetworkOfALog(t *testing.T) {
 		{h100, 190, "--network 4x400-roce", 0, "at least 150 GB/s"},
 		{"NVIDIA H200 NVL", 10, "--network 4x400", 0, "No limit of this profile applies"},
 		{"NVIDIA H200 NVL", 10, "--network 1x100", 0, "80 % of the line rate"},
-		{"NVIDIA H200 NVL", 10, "--profile auto", 0, "a profile for the NVIDIA H200 NVL"},
-		{"NVIDIA A100 80GB PCIe", 10, "--profile auto", 0, "busbw compare"}, // a100-pcie-bridge has only four GPUs
+		{"NVIDIA H200 NVL", 10, "--profile auto", 1, "a profile for the NVIDIA H200 NVL"},
+		{"NVIDIA A100 80GB PCIe", 10, "--profile auto", 1, "busbw compare"}, // a100-pcie-bridge has only four GPUs
 		{h100, 190, "--network 400", 2, "such as 8x400"},
 	} {
 		log := writeGatherLog(t, c.model, c.busbw)
@@ -87,6 +87,7 @@ func TestJSONHasTheStatedLineRate(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "run.jsonl")
 	clitest.WriteFile(t, path, file.String())
 	onePort := profile.NewAuto().WithNetwork(record.Network{Ports: 1, Gbps: 100})
+	onePort.Implied = true
 	if err := renderWithProfile(&out, io.Discard, []string{path}, fmtutil.JSONFormat, false, onePort); err != nil {
 		t.Fatal(err)
 	}

@@ -197,7 +197,9 @@ func TestASplitHasAShareIfItsGroupsSpanTheNodes(t *testing.T) {
 		}
 		log.WriteString("2000000000 500000000 float sum -1 100000 20.00 20.00 0 100000 20.00 20.00 0\n")
 		text := "# Collective test starting: all_reduce_perf\n" + log.String() + "# Out of bounds values : 0 OK\n# Avg bus bandwidth : 20\n"
-		rows := importedRows(t, writeLog(t, text), "", profile.NewAuto().WithNetwork(record.Network{Ports: 8, Gbps: 400}), nil)
+		onlyPorts := profile.NewAuto().WithNetwork(record.Network{Ports: 8, Gbps: 400})
+		onlyPorts.Implied = true
+		rows := importedRows(t, writeLog(t, text), "", onlyPorts, nil)
 		if !strings.Contains(rows["next"], want) || strings.Contains(rows["note"], "40 %") != (want == "busbw accept") {
 			t.Errorf("%q, expected %q", rows, want)
 		}

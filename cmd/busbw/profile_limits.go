@@ -13,7 +13,7 @@ import (
 	"busbw/reports/textfmt"
 )
 
-const profileUsage = "profile with the limits; exit status 3 if a result misses one"
+const profileUsage = "profile with the limits; exit status 3 if a result misses one, 1 if busbw cannot tell"
 
 // optionalProfile loads the profile of a flag. It returns nil for "".
 func optionalProfile(name string) (*profile.Profile, error) {
@@ -76,8 +76,11 @@ func writeLimits(out, errs io.Writer, format string, l verdict.Limits) error {
 		fmt.Fprintf(&b, "  %-8s %s\n           result  %s\n           %-7s %s\n", strings.ToUpper(string(f.Verdict)),
 			textfmt.SanitizeText(subject), textfmt.SanitizeText(f.Got), label, textfmt.SanitizeText(want))
 	}
-	if !l.JudgedAny() {
+	switch {
+	case !l.HasEvidence():
 		b.WriteString("  No limit of this profile applies to these results, so they neither pass nor fail.\n")
+	case !l.JudgedAny():
+		b.WriteString("  No limit of this profile applies to these results. They reach at least half of the slowest prediction.\n")
 	}
 	_, err := io.WriteString(out, b.String())
 	return err

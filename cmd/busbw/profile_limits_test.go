@@ -60,23 +60,23 @@ func TestLogBeyondTheLimits(t *testing.T) {
 		ranks               int
 		bytes               int64
 		busbw               float64
-		err                 error
+		status              int
 		want                string
 	}{
-		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 5, nil, "gives 1 warning.*busbw plan predicts"},
-		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 300, nil, "UNKNOWN.*busbw plan predicts"},
-		{"a100-pcie-bridge", "float sum", "", 2, 8 << 30, 58, nil, "gives 1 warning"},
-		{"a100-pcie-bridge", "float sum", "", 2, 8 << 30, 195, nil, "UNKNOWN.*predicts 1.* to 2"},
-		{"mi300x", "float sum", "", 2, 8 << 30, 48, nil, "UNKNOWN.*predicts 4.* to 5"},
-		{"gb200-nvl72", "float sum", noRack, 8, 128 << 20, 5, nil, "gives 1 warning"},
-		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 390, nil, "normal for rings"},
-		{"hgx-b200-ndr", "float sum", ranNVLS, 16, 8 << 30, 390, errFound, "MISSED"},
-		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 200, errFound, "2 of 2 limits are missed"},
-		{"hgx-b200-ndr", "int8 sum", "", 16, 8 << 30, 390, nil, "meets all limits"},
-		{"hgx-b200-ndr", "float max", "", 16, 8 << 30, 390, nil, "meets all limits"},
-		{"hgx-b200-ndr", "float sum", "", 512, 8 << 30, 280, nil, "sources end at 12 nodes"},
-		{"hgx-b200-ndr", "float sum", "", 512, 8 << 30, 100, errFound, "MISSED"},
-		{"hgx-b200-ndr", "float sum", "", 64, 8 << 30, 280, errFound, "MISSED"},
+		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 5, exitFail, "gives 1 warning.*busbw plan predicts"},
+		{"hgx-h100-ndr", "float sum", "", 16, 128 << 20, 300, exitOK, "UNKNOWN.*busbw plan predicts"},
+		{"a100-pcie-bridge", "float sum", "", 2, 8 << 30, 58, exitFound, "MISSED"},
+		{"a100-pcie-bridge", "float sum", "", 2, 8 << 30, 195, exitOK, "UNKNOWN.*predicts 1.* to 2"},
+		{"mi300x", "float sum", "", 2, 8 << 30, 48, exitOK, "UNKNOWN.*predicts 4.* to 5"},
+		{"gb200-nvl72", "float sum", noRack, 8, 128 << 20, 5, exitFail, "gives 1 warning"},
+		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 390, exitFail, "normal for rings"},
+		{"hgx-b200-ndr", "float sum", ranNVLS, 16, 8 << 30, 390, exitFound, "MISSED"},
+		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 200, exitFound, "2 of 2 limits are missed"},
+		{"hgx-b200-ndr", "int8 sum", "", 16, 8 << 30, 390, exitOK, "meets all limits"},
+		{"hgx-b200-ndr", "float max", "", 16, 8 << 30, 390, exitOK, "meets all limits"},
+		{"hgx-b200-ndr", "float sum", "", 512, 8 << 30, 280, exitFail, "sources end at 12 nodes"},
+		{"hgx-b200-ndr", "float sum", "", 512, 8 << 30, 100, exitFound, "MISSED"},
+		{"hgx-b200-ndr", "float sum", "", 64, 8 << 30, 280, exitFound, "MISSED"},
 	} {
 		profile, err := optionalProfile(c.profile)
 		if err != nil {
@@ -101,7 +101,7 @@ func TestLogBeyondTheLimits(t *testing.T) {
 		}
 		var out bytes.Buffer
 		err = importFiles(&out, &out, []string{log}, fmtutil.TableFormat, "", profile)
-		if !errors.Is(err, c.err) || !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(out.String()), " ")) {
+		if statusOf(err) != c.status || !regexp.MustCompile(c.want).MatchString(strings.Join(strings.Fields(out.String()), " ")) {
 			t.Errorf("%+v: %v\n%s", c, err, &out)
 		}
 	}

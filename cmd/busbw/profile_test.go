@@ -53,7 +53,7 @@ func TestImportedLogShowsNVLinkBetweenTrays(t *testing.T) {
 			log += fmt.Sprintf("#  Rank %d Group 0 Pid 1 on tray%d device %d [0x01] NVIDIA GB200\n", rank, rank/4, rank%4)
 		}
 		log += "tray0:1:2 [3] NCCL INFO Channel 00/0 : 3[3] -> 4[0] via " + transport + "\n" +
-			"8589934592 2147483648 float sum -1 17896 480.00 840.00 0 17896 480.00 840.00 0\n"
+			"8589934592 2147483648 float sum -1 17896 480.00 840.00 0 17896 480.00 840.00 0\n# Avg bus bandwidth : 840\n"
 		file := filepath.Join(t.TempDir(), "all_reduce.log")
 		clitest.WriteFile(t, file, log)
 		out, errs, status := clitest.Run(t, "import", "--profile", "gb200-nvl72", file)

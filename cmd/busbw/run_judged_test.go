@@ -67,11 +67,11 @@ func TestARunSaysWhatItsProfileJudged(t *testing.T) {
 		"a GPU does not answer": {"--min 9999", changes{lost}, exitFound, missing},
 		"and nothing can run":   {"", changes{oneGPU, noLaunch}, exitFound, missing},
 		"in a soak":             {"--soak 5s", changes{lost}, exitFound, missing},
-		"another job has it":    {"", changes{oneGPU, hidden}, exitOK, []string{"each of 2 GPUs", "next give it all GPUs"}},
-		"a variable hides it":   {"", changes{oneGPU, masked}, exitOK, []string{"each of 2 GPUs", "next give it all GPUs"}},
-		"another model":         {"", changes{oneGPU, otherModel}, exitOK, []string{"NVIDIA L4", "busbw profile list"}},
-		"no NCCL":               {"", changes{noNCCL}, exitOK, []string{"could be checked: gpu000", "next install NCCL", "not of NCCL"}},
-		"flags":                 {"--engine native", nil, exitOK, []string{"a limit needs", "next busbw run --profile two"}},
+		"another job has it":    {"", changes{oneGPU, hidden}, exitFail, []string{"each of 2 GPUs", "next give it all GPUs"}},
+		"a variable hides it":   {"", changes{oneGPU, masked}, exitFail, []string{"each of 2 GPUs", "next give it all GPUs"}},
+		"another model":         {"", changes{oneGPU, otherModel}, exitFail, []string{"NVIDIA L4", "busbw profile list"}},
+		"no NCCL":               {"", changes{noNCCL}, exitFail, []string{"could be checked: gpu000", "next install NCCL", "not of NCCL"}},
+		"flags":                 {"--engine native", nil, exitFail, []string{"a limit needs", "next busbw run --profile two"}},
 	} {
 		nodes := gpuNodes()
 		nodes.Nodes = 1

@@ -99,11 +99,11 @@ func TestIsThisNodeNormal(t *testing.T) {
 				got.Results = append(got.Results, r)
 			}
 			var out strings.Builder
-			if err := f.show(&out, io.Discard, got, nil); err != nil {
-				t.Fatal(err)
+			isHealthy := algorithm == "NVLS"
+			if err := f.show(&out, io.Discard, got, nil); (err == nil) != isHealthy || statusOf(err) == exitFound {
+				t.Fatalf("%s on %s: %v", name, algorithm, err)
 			}
 			t.Log(&out)
-			isHealthy := algorithm == "NVLS"
 			for text, want := range map[string]bool{
 				"at least " + limit: true, "77 % of NVLink": true, "unknown": false, "nccl: " + algorithm: true,
 				"meets all limits": isHealthy, "107 %; over 100 %": isHealthy, "normal for rings": !isHealthy,

@@ -41,8 +41,8 @@ func TestProfileOfGPUsEndsALocalRunWithoutAny(t *testing.T) {
 			t.Fatalf("%s: the run stored results (%v)", format, err)
 		}
 	}
-	// This profile expects no GPUs here.
-	if out, errs, status := clitest.Run(t, strings.Fields(quickRun+path+" --profile auto")...); status != exitOK {
+	// This profile expects no GPUs here, and has no limit for host memory.
+	if out, errs, status := clitest.Run(t, strings.Fields(quickRun+path+" --profile auto")...); status != exitFail {
 		t.Errorf("auto: exit %d\n%s%s", status, out, errs)
 	}
 	if _, err := os.Stat(path); err != nil {

@@ -58,6 +58,11 @@ func (a *Acceptance) findingsOfLimit(l *Limit, measurements []measurement) []rec
 		return a.otherLimit(l)
 	}
 	judged := l.pick(measurements, true)
+	if len(judged) == 0 && l.isSwitchedOff(measurements) {
+		f := l.unmeasured("NVLS is switched off")
+		f.Verdict = record.NA
+		return []record.Finding{f}
+	}
 	if len(judged) == 0 && a.needs(l) {
 		return []record.Finding{l.unmeasured("not measured")}
 	}

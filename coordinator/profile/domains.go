@@ -67,6 +67,7 @@ func (p *Profile) ranOnlyOnNVLink(g *measurement, domains map[string]string) boo
 
 // Why trays that were taken as one rack may use only the network, and how to tell.
 const (
+	unknownRacks       = "the trays may be in different racks"
 	twoRacksOrNoNVLink = "either the trays are in different racks, or NVLink between trays is not working"
 	compareCliques     = "compare ClusterUUID and CliqueId (nvidia-smi -q) of the trays; if they are equal, check nvidia-imex"
 )
@@ -88,7 +89,7 @@ func (p *Profile) excuseRack(f record.Finding, l *Limit, g *measurement) record.
 		return f
 	}
 	if least := share.at(g); g.gbps >= least.Value() {
-		f.Verdict, f.Remedy = record.Warn, compareCliques
+		f.Verdict, f.Excuse, f.Remedy = record.Warn, unknownRacks, compareCliques
 		f.Got += fmt.Sprintf(", which reaches %s: %s", share.Source, twoRacksOrNoNVLink)
 	}
 	return f
@@ -105,7 +106,7 @@ func guessedMNNVLFindings(measurements []measurement, inOneRack bool) []record.F
 	found := mnnvlFindings(measurements)
 	manyTrays := slices.DeleteFunc(slices.Clone(measurements), func(g measurement) bool { return g.domain != BetweenDomains })
 	if record.Worst(found) == record.Fail && !inOneRack && record.Worst(mnnvlFindings(manyTrays)) != record.Fail {
-		found[0].Verdict, found[0].Remedy = record.Warn, compareCliques
+		found[0].Verdict, found[0].Excuse, found[0].Remedy = record.Warn, unknownRacks, compareCliques
 		found[0].Got += ": " + twoRacksOrNoNVLink
 	}
 	return found

@@ -19,7 +19,7 @@ import (
 
 // Rates judges the results of runs or logs against the profile's limits: per node for the intra scope, otherwise for
 // the set. For each limit, the best result of a run counts. A test to which no limit applies is unknown, unless
-// it is far below its prediction. predict may be nil.
+// it is far below its prediction. A miss is a failure, or a warning with an excuse. predict may be nil.
 func (p *Profile) Rates(results []record.Result, predict Predictor) (out []record.Finding) {
 	measurements := p.measurements(results, nil, true)
 	ofGroup, isSeries := byGroup(measurements), conclusion.IsSeries(results)
@@ -52,7 +52,7 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 			}
 			f = p.excuseRack(p.excuseRings(f, l, &g, ofGroup[g.group]), l, &g)
 			f = p.doubtGPUCount(p.excuseScale(f, &g, predict), l, &g)
-			out = append(out, warnOfCollapse(f, l, &g, ofGroup[g.group]))
+			out = append(out, p.judgeCollapse(f, l, &g, ofGroup[g.group], predict))
 		}
 	}
 	for i := range out {
@@ -63,12 +63,13 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 			}
 		}
 	}
-	if nvlink := guessedMNNVLFindings(measurements, inOneRack); len(out) > 0 || slices.ContainsFunc(nvlink, isNoPass) {
+	withoutLimit := p.unjudgedOverNVLink(overNVLink, judged)
+	withoutLimit = append(withoutLimit, p.predictedFindings(measurements, judged, predict)...)
+	nvlink := guessedMNNVLFindings(measurements, inOneRack)
+	if len(out) > 0 || slices.ContainsFunc(nvlink, isNoPass) || record.Worst(withoutLimit) == record.Fail {
 		out = slices.Concat(out, nvlink, p.otherModels(results), p.HardwareWarnings())
 	}
-	out = append(out, p.unjudgedOverNVLink(overNVLink, judged)...)
-	out = append(out, p.predictedFindings(measurements, judged, predict)...)
-	return append(out, p.unjudged(results, judged)...)
+	return slices.Concat(out, withoutLimit, p.unjudged(results, judged))
 }
 
 func isNoPass(f record.Finding) bool { return f.Verdict != record.Pass }
@@ -199,13 +200,19 @@ func largestSize(l *Limit, best *measurement, ofGroup []measurement) *measuremen
 	return last
 }
 
-// warnOfCollapse turns the pass of a test's best size into a warning if its largest size is far below the limit.
-func warnOfCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement) record.Finding {
+// judgeCollapse withdraws the pass of a test's best size if its largest size is far below the limit. That size is then judged as if no
+// limit applied, except that it cannot pass.
+func (p *Profile) judgeCollapse(f record.Finding, l *Limit, best *measurement, ofGroup []measurement, predict Predictor) record.Finding {
 	last := largestSize(l, best, ofGroup)
-	if limit := l.at(last); f.Verdict == record.Pass && straggler.LargestSize.Slow(last.gbps, limit.Value()) {
-		f.Verdict = record.Warn
-		f.Got += fmt.Sprintf(", but only %s GB/s at %s", textfmt.PreciseRate(last.gbps), last.result.SizeText())
-		f.Remedy = "large sizes should not be slower: repeat the test, and look for congestion or throttling"
+	limit := l.at(last)
+	if f.Verdict == record.Fail || f.Excuse != "" || !straggler.LargestSize.Slow(last.gbps, limit.Value()) {
+		return f
+	}
+	f.Verdict, f.Excuse = record.Warn, "a smaller size reaches the limit"
+	f.Got += fmt.Sprintf(", but only %s GB/s at %s", textfmt.PreciseRate(last.gbps), last.result.SizeText())
+	f.Remedy = "large sizes should not be slower: repeat the test, and look for congestion or throttling"
+	if band, ok := p.band(predict, last); ok && p.predictedFinding(last, band, predict).Verdict == record.Fail {
+		f.Verdict, f.Excuse = record.Fail, ""
 	}
 	return f
 }

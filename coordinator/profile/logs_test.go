@@ -20,7 +20,7 @@ func TestSizesAndRunsOfALog(t *testing.T) {
 	expectThat(t, "the largest is below 70 % of the limit", ":warn:400/300", judged(row(8, 209.9), row(2, 400), row(4, 390)))
 	expectThat(t, "a failure stays one", ":fail:290/300", judged(row(2, 290), row(8, 100)))
 	expectThat(t, "runs are apart", ":pass:400/300 :fail:100/300", judged(row(2, 400), otherRun))
-	expectThat(t, "another test meets its prediction", ":pass:400/300 :warn", judged(row(2, 400), logRow("alltoall", 2, 16, 8<<30, 50)))
+	expectThat(t, "another test meets its prediction", ":pass:400/300 :fail", judged(row(2, 400), logRow("alltoall", 2, 16, 8<<30, 50)))
 	expectThat(t, "beyond the scale of the sources", ":warn:290/300", judged(logRow("all_reduce", 4, 32, 8<<30, 290)))
 	expectThat(t, "ports", ":pass:48/40", judged(record.Result{Op: naming.WriteBandwidth, Bytes: 48e9, Seconds: []float64{1}}))
 }

@@ -27,6 +27,13 @@ func cannotUseNVLS(r *record.Result) bool {
 	return excludesNVLS(r) || err == nil && minor < 17
 }
 
+// isSwitchedOff reports whether the limit needs NVLS, and a measurement would be judged by it if its settings allowed NVLS.
+func (l *Limit) isSwitchedOff(measurements []measurement) bool {
+	onRings := *l
+	onRings.NVLS = false
+	return l.NVLS && slices.ContainsFunc(measurements, func(g measurement) bool { return excludesNVLS(g.result) && onRings.covers(&g) })
+}
+
 // choseRings reports whether a result shows that NCCL used rings instead of NVLS.
 func choseRings(r *record.Result) bool {
 	if algorithm := r.Effective[record.NCCLAlgorithm]; algorithm != "" {
@@ -65,6 +72,9 @@ func ranNVLS(r *record.Result) bool {
 // NVLSRemedy is the remedy of a test that needs NVLS, and reaches only the rate of rings.
 const NVLSRemedy = "repeat the test with NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,TUNING; if NVLS is not off, check the fabric manager"
 
+// unknownNVLS excuses such a test.
+const unknownNVLS = "it has the rate of rings, so NVLS may have been switched off"
+
 // mayBeRings reports whether a measurement for a limit that needs NVLS may have run without, and reaches the other limits.
 func (p *Profile) mayBeRings(l *Limit, g *measurement, ofGroup []measurement) bool {
 	if !l.NVLS || ranNVLS(g.result) {
@@ -95,7 +105,7 @@ func ringGBps(ofGroup []measurement) (best float64) {
 // the settings, and NVIDIA recommends NCCL_ALGO=Ring for testing the network of two nodes.
 func (p *Profile) excuseRings(f record.Finding, l *Limit, g *measurement, ofGroup []measurement) record.Finding {
 	if f.Verdict == record.Fail && p.mayBeRings(l, g, ofGroup) {
-		f.Verdict, f.Remedy = record.Warn, NVLSRemedy
+		f.Verdict, f.Excuse, f.Remedy = record.Warn, unknownNVLS, NVLSRemedy
 		f.Got += ", which is normal for rings: either NVLS was switched off (NCCL_ALGO, NCCL_NVLS_ENABLE), or it is not working"
 	}
 	return f

@@ -85,6 +85,7 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 		if f.Verdict == record.Fail && g.bytes < int64(l.LenientBelow) && g.value >= (1-lenience)*g.limit.Value() {
 			f.Verdict, f.Remedy = record.Warn, fmt.Sprintf("repeat the test with messages of %s or more", l.LenientBelow)
 			f.Got += fmt.Sprintf(", with messages of only %s", Size(g.bytes))
+			f.Excuse = fmt.Sprintf("messages of %s may not fill a port", Size(g.bytes))
 		}
 		if f.Verdict == record.Fail && l.Test == LatencyTest {
 			f.Remedy = "check the port's cable and error counters, the CPU governor and the NUMA node; reproduce with busbw link"

@@ -1,11 +1,13 @@
 package profile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"busbw/collectives"
 	"busbw/reports/hardware"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -33,9 +35,12 @@ func (b Band) Range() string {
 // A Predictor returns the band of NCCL for a shape, or false if it has none.
 type Predictor func(Shape) (Band, bool)
 
-// hopelessShare is the share of a band's slow end below which a result gets a warning. It is our own choice: one in ten
+// hopelessShare is the share of a band's slow end below which a result fails. It is our own choice: one in ten
 // healthy results is outside its band.
 const hopelessShare = 0.5
+
+// minFailingBytes is the size below which a missed prediction proves no fault. There, the CPUs and the timing decide the result.
+const minFailingBytes = 1 << 20
 
 // band returns the prediction for a measurement, on any board that it may have run on. predict may be nil.
 func (p *Profile) band(predict Predictor, g *measurement) (Band, bool) {
@@ -81,8 +86,8 @@ func (p *Profile) excuseScale(f record.Finding, g *measurement, predict Predicto
 		return f
 	}
 	if band, ok := p.band(predict, g); ok && g.gbps >= band.Slow {
-		f.Verdict = record.Warn
-		f.Got += fmt.Sprintf("; the limit's sources end at %d nodes, and %s", p.SourceNodes, band)
+		f.Verdict, f.Excuse = record.Warn, fmt.Sprintf("the limit's sources end at %d nodes, and %s", p.SourceNodes, band)
+		f.Got += "; " + f.Excuse
 		f.Remedy = "look for congestion, and test blocks of fewer nodes: busbw accept does both"
 	}
 	return f
@@ -110,7 +115,7 @@ func (p *Profile) predictedFindings(measurements []measurement, judged map[testK
 	for _, g := range largest {
 		if band, ok := p.band(predict, g); ok {
 			judged[testOf(g.result)] = true
-			out = append(out, p.predictedFinding(g, band))
+			out = append(out, p.predictedFinding(g, band, predict))
 		}
 	}
 	return slices.CompactFunc(out, func(a, b record.Finding) bool { return a.Node == b.Node && a.Subject == b.Subject && a.Got == b.Got })
@@ -121,8 +126,9 @@ func (g *measurement) outranks(other *measurement) bool {
 	return g.bytes > other.bytes || g.bytes == other.bytes && g.gbps > other.gbps
 }
 
-func (p *Profile) predictedFinding(g *measurement, band Band) record.Finding {
+func (p *Profile) predictedFinding(g *measurement, band Band, predict Predictor) record.Finding {
 	f := p.withoutLimit(g.result)
+	f.Predicted = true
 	figure := fmt.Sprintf("%s GB/s at %s", textfmt.PreciseRate(g.gbps), nominalSize(g.bytes))
 	if g.guessed {
 		figure += ", taken as " + textfmt.Count(g.nodes, "node")
@@ -131,13 +137,60 @@ func (p *Profile) predictedFinding(g *measurement, band Band) record.Finding {
 	if g.scope == record.IntraScope && len(g.hosts) == 1 {
 		f.Node = g.hosts[0]
 	}
-	if least := hopelessShare * band.Slow; g.gbps < least {
-		f.Verdict = record.Warn
-		f.Want = fmt.Sprintf("at least %s GB/s (%.0f %% of the slow end of that prediction)", textfmt.PreciseRate(least), 100*hopelessShare)
-		f.Remedy = "run busbw accept with this profile"
-		if hasDebugLines := g.result.Effective[record.NCCLTransports] != ""; !hasDebugLines {
-			f.Remedy = "check the transport in NCCL's log (NCCL_DEBUG=INFO), or " + f.Remedy
-		}
+	least := hopelessShare * band.Slow
+	if g.gbps >= least {
+		return f
+	}
+	f.Want = fmt.Sprintf("at least %s GB/s (%.0f %% of the slow end of that prediction)", textfmt.PreciseRate(least), 100*hopelessShare)
+	f.Verdict, f.Remedy = record.Fail, "run busbw accept with this profile"
+	if hasDebugLines := g.result.Effective[record.NCCLTransports] != ""; !hasDebugLines {
+		f.Remedy = "check the transport in NCCL's log (NCCL_DEBUG=INFO), or " + f.Remedy
+	}
+	if excuse, remedy := p.excuseForPrediction(g, predict); excuse != "" {
+		f.Verdict, f.Excuse, f.Remedy = record.Warn, excuse, remedy
 	}
 	return f
+}
+
+// excuseForPrediction returns why healthy hardware may be far below its prediction, and how to tell. Both are "" if it may not.
+func (p *Profile) excuseForPrediction(g *measurement, predict Predictor) (excuse, remedy string) {
+	reaches := func(s Shape) bool {
+		band, ok := predict(s)
+		return ok && g.gbps >= hopelessShare*band.Slow
+	}
+	onRings, inTwoRacks := g.shape(), g.shape()
+	onRings.NoNVLS, inTwoRacks.NoRack = true, true
+	switch setting := g.disabledPath(); {
+	case setting != "":
+		return setting + " disables a faster path", "repeat the test without " + setting
+	case nominalSize(g.bytes) < minFailingBytes:
+		return "sizes below " + Size(minFailingBytes).String() + " show latency, not bandwidth", "measure larger sizes (-b 8 -e 8G -f 2)"
+	case !ranNVLS(g.result) && reaches(onRings):
+		return unknownNVLS, NVLSRemedy
+	case g.nodes == 1 || g.onlyNVLink:
+		return "", ""
+	case p.AssumedNetwork() != "":
+		return "a node's ports are only assumed to be " + p.AssumedNetwork(), "state the ports of a node with --network, such as 8x400"
+	case g.domains == 0 && reaches(inTwoRacks):
+		return unknownRacks, compareCliques
+	}
+	return "", ""
+}
+
+// disabledPath returns a setting that keeps NCCL from a path which the measurement would use, or "".
+func (g *measurement) disabledPath() string {
+	var names []string
+	if g.result.Ranks > g.nodes {
+		names = append(names, record.P2PDisableName, record.P2PLevelName, "NCCL_SHM_DISABLE")
+	}
+	if g.nodes > 1 {
+		names = append(names, "NCCL_IB_DISABLE", "NCCL_NET", "NCCL_NET_GDR_LEVEL")
+	}
+	for _, name := range names {
+		value := cmp.Or(g.result.Effective[name], g.result.Config[name])
+		if _, disables := nccllog.HarmfulSetting(name, value); disables {
+			return name + "=" + value
+		}
+	}
+	return ""
 }

@@ -58,6 +58,7 @@ func TestMissBeyondTheScaleOfItsSources(t *testing.T) {
 	}
 }
 
+// These measurements have no size, which excuses them.
 func TestResultBelowHalfOfItsPrediction(t *testing.T) {
 	judged := func(all ...measurement) string {
 		for i := range all {

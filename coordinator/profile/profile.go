@@ -62,6 +62,9 @@ type Profile struct {
 	// unknown. Name is only a label, which a copy keeps.
 	Selector string `yaml:"-"`
 
+	// Implied means that only --network was given, so nobody has asked for a pass.
+	Implied bool `yaml:"-"`
+
 	auto       bool     // For has yet to build it
 	overridden []string // the limits whose at_least replaced their share
 

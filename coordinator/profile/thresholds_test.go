@@ -22,7 +22,7 @@ func TestThresholds(t *testing.T) {
 		yes, no float64
 	}{
 		"hopeless": {func(x float64) bool {
-			return new(Profile).predictedFinding(onNCCL(2, x), Band{200, 300}).Verdict == record.Warn
+			return new(Profile).predictedFinding(onNCCL(2, x), Band{200, 300}, predict200To300).Verdict != record.Unknown
 		}, 99.9, 100.1},
 		"within a prediction": {func(x float64) bool { return isExcused(onNCCL(17, x)) }, 200.1, 199.9},
 		"beyond the sources":  {func(x float64) bool { return isExcused(onNCCL(int(x), 250)) }, 17, 16},

@@ -8,6 +8,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // A FileVerdict is the verdict on stored results, reports and logs.
@@ -41,7 +42,7 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	}
 	v.Changes = addHistory(c, loaded.Records)
 	addChecks(c, *loaded)
-	addUnfinished(c, files, loaded)
+	addUnfinished(c, files, loaded, v.Limits)
 	if c.OK() { // a failure in a log decides the exit status
 		v.Unreadable = loaded.Ends.Unreadable()
 		markEnd(c, v.Unreadable)
@@ -53,14 +54,22 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	addExpectation(c, loaded.Results, v.Limits, files)
 	adviseUnjudged(c, loaded.Results, v.Limits, files)
 	advisePlan(c, loaded.Results, files)
+	if cut := loaded.Ends.CutTests(loaded.Results); cut > 0 && v.Limits.isGate() && c.OK() {
+		c.MarkIncomplete("the summary is missing from " + textfmt.Count(cut, "test") + ", which may have stopped")
+		c.Propose(conclusion.StepUndecided, conclusion.NextWholeLog)
+	}
+	v.Limits.requireEvidence(c)
 	c.AddNote(loaded.Ends.Unlisted())
 	c.FillIn(v.Limits.wordForFiles)
 	return v
 }
 
 // addUnfinished adds the runs, sweeps and acceptances that have not stored all that they planned.
-func addUnfinished(c *conclusion.Conclusion, files []string, loaded *imports.Loaded) {
-	if slices.Contains(files, "-") { // it may be a selection, made with jq
+func addUnfinished(c *conclusion.Conclusion, files []string, loaded *imports.Loaded, limits Limits) {
+	if loaded.Ends.HasUnfinishedRun(loaded.Results) && c.OK() {
+		c.MarkIncomplete("the text is of a run that did not finish")
+	}
+	if slices.Contains(files, "-") && !limits.isGate() { // it may be a selection, made with jq
 		c.AddGaps(missingResults(loaded.Results), missingPairTests(loaded.Results))
 	} else {
 		markMissing(c, loaded.Results)

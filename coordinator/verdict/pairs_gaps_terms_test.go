@@ -45,14 +45,14 @@ func TestPairsOverTCPPassOnlyWithoutKnownPorts(t *testing.T) {
 	if c := ofFile("file", nil, append(slices.Clone(overTCP), refused)...); c.Verdict != record.Pass {
 		t.Errorf("beside a port without queue pairs: %+v", c)
 	}
-	for ordered, want := range map[string]record.Verdict{"true": record.Unknown, "false": record.Pass} {
+	for ordered, lacksPorts := range map[string]bool{"true": true, "false": false} {
 		p, err := profile.Parse(strings.NewReader("name: p\nas_found: true\nnics: {count: 1, gbps: 400, source: a, ordered: "+ordered+"}\n"+
 			"limits: [{test: gpu to gpu, at_least: 40, unit: GB/s, source: a}]"), "p")
 		if err != nil {
 			t.Fatal(err)
 		}
 		c := OfFiles([]string{"file"}, &imports.Loaded{Records: overTCP}, p).Conclusion
-		if c.Verdict != want || strings.Contains(c.Unjudged, conclusion.RDMAGap) != (want == record.Unknown) {
+		if !c.Incomplete || strings.Contains(c.Unjudged, conclusion.RDMAGap) != lacksPorts { // the profile has judged nothing
 			t.Errorf("ordered: %s: %+v", ordered, c)
 		}
 	}

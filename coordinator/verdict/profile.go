@@ -94,3 +94,24 @@ func (l Limits) conclude(c *conclusion.Conclusion) {
 		c.MarkIncomplete("a limit of profile " + textfmt.SanitizeCell(l.Name) + " needs a size that does not fit in GPU memory")
 	}
 }
+
+// isGate reports whether the user has asked for a pass by a profile.
+func (l Limits) isGate() bool { return l.profile != nil && !l.profile.Implied }
+
+// HasEvidence reports whether a limit or a prediction applies to any result.
+func (l Limits) HasEvidence() bool {
+	return l.JudgedAny() || slices.ContainsFunc(l.Findings, func(f record.Finding) bool { return f.Predicted })
+}
+
+// requireEvidence keeps a conclusion without a fault from passing, if a limit was missed or nothing was judged. Call it after the
+// rules that advise only a conclusion that is OK.
+func (l Limits) requireEvidence(c *conclusion.Conclusion) {
+	name := "profile " + textfmt.SanitizeCell(l.Name)
+	switch excused := sliceutil.Filter(l.Findings, conclusion.IsExcused); {
+	case !c.OK():
+	case len(excused) > 0:
+		c.MarkIncomplete("too slow for " + name + conclusion.NodesOf(excused) + ", but " + textfmt.SanitizeText(excused[0].Excuse))
+	case l.isGate() && !l.HasEvidence():
+		c.MarkIncomplete(name + " has neither a limit nor a prediction for these results")
+	}
+}

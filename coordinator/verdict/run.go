@@ -76,6 +76,7 @@ func OfRun(got measure.Outcome, run Run, end error) (v Verdict) {
 		c.Propose(conclusion.StepProfile, runWithProfile(got.Profile))
 	}
 	c.Propose(conclusion.StepPlot, "busbw report --plot "+textfmt.ShellQuote(got.Stored.Path))
+	v.Limits.requireEvidence(c)
 	c.FillIn(run.Word)
 	return v
 }

@@ -82,9 +82,10 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		c.Propose(StepMissedLimit, NextAccept)
 		c.Fail("misses a limit of " + name + NodesOf(below))
 	case len(warned) > 0:
-		text = fmt.Sprintf("%s gives %s: %s", name, textfmt.Count(len(warned), "warning"), describeFinding(&warned[0]))
+		f := warned[max(0, slices.IndexFunc(warned, IsExcused))]
+		text = fmt.Sprintf("%s gives %s: %s", name, textfmt.Count(len(warned), "warning"), describeFinding(&f))
 		if c.OK() {
-			c.Propose(StepLimitWarning, warned[0].Remedy)
+			c.Propose(StepLimitWarning, f.Remedy)
 		}
 	default:
 		c.meetLimits(name)
@@ -93,6 +94,9 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 	c.Speed = strings.TrimPrefix(c.Speed+"; "+text, "; ")
 	return len(below) > 0
 }
+
+// IsExcused reports whether a finding is a missed limit that proves no fault.
+func IsExcused(f record.Finding) bool { return f.Excuse != "" }
 
 // MarkNoLimit says that a profile has judged nothing. why may be "".
 func (c *Conclusion) MarkNoLimit(profile, why string) {

@@ -22,6 +22,7 @@ type Ends struct {
 	hung, failed, truncated, partial int // numbers of runs
 	unread                           int // runs of which no row could be read, or that have only a summary
 	bad                              bool
+	unfinished                       bool // see HasUnfinishedRun
 	texts                            int
 	broken                           []string         // the text of each run that failed or hung
 	wrongRuns                        []string         // the runs whose summary reports wrong data
@@ -60,7 +61,7 @@ func (e *Ends) Add(t *Text) {
 		if e.irregular == "" && w.Irregular != "" {
 			e.irregular = fmt.Sprintf("%s (%s)", w.Irregular, textfmt.SanitizeCell(filepath.Base(w.Run)))
 		}
-		e.unchecked = cmp.Or(e.unchecked, w.Unchecked)
+		e.unchecked, e.unfinished = cmp.Or(e.unchecked, w.Unchecked), e.unfinished || w.Unfinished
 		if w.Failed {
 			e.wrongRuns = append(e.wrongRuns, w.Run)
 		}
@@ -102,7 +103,7 @@ func (e *Ends) Join(o Ends) {
 	e.texts += o.texts
 	e.broken = append(e.broken, o.broken...)
 	e.irregular = cmp.Or(e.irregular, o.irregular)
-	e.unchecked = cmp.Or(e.unchecked, o.unchecked)
+	e.unchecked, e.unfinished = cmp.Or(e.unchecked, o.unchecked), e.unfinished || o.unfinished
 	e.paths = append(e.paths, o.paths...)
 	e.empty = append(e.empty, o.empty...)
 	e.findings, e.unlisted = append(e.findings, o.findings...), append(e.unlisted, o.unlisted...)
@@ -277,7 +278,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		what string
 	}{
 		{e.failed, "FAILED"},
-		{e.hung, "hung or killed before the first row"},
+		{e.hung, "hung or killed"},
 	} {
 		if x.n > 0 {
 			c.Data += fmt.Sprintf("; %s %s", tests(x.n), x.what)
@@ -300,7 +301,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	case e.cause != "":
 		c.Behind = e.cause
 		c.Propose(conclusion.StepAdvice, e.next)
-	case lack == record.LacksRows:
+	case lack == record.LacksRows || lack == record.LacksEnd:
 		c.Propose(conclusion.StepWholeLog, conclusion.NextWholeLog)
 	case lack == record.LacksTable:
 		c.Propose(conclusion.StepUnreadLog, "import the whole output of the test, as it was printed")
@@ -314,12 +315,25 @@ func (e *Ends) lack(results []record.Result) record.Lack {
 		return slices.ContainsFunc(results, func(r record.Result) bool { return r.Stated != nil && r.Stated.LogLacks == lack })
 	}
 	switch cut, sparse := e.shortTests(results); {
+	case e.unfinished || stores(record.LacksEnd):
+		return record.LacksEnd
 	case cut+sparse > 0 || stores(record.LacksRows):
 		return record.LacksRows
 	case e.unread > 0 || stores(record.LacksTable):
 		return record.LacksTable
 	}
 	return ""
+}
+
+// HasUnfinishedRun reports whether a text that busbw wrote says that its run did not finish. results are the texts'.
+func (e *Ends) HasUnfinishedRun(results []record.Result) bool {
+	return e.lack(results) == record.LacksEnd
+}
+
+// CutTests counts the tests without a summary. results are the texts'.
+func (e *Ends) CutTests(results []record.Result) int {
+	cut, _ := e.shortTests(results)
+	return cut
 }
 
 // shortTests counts the tests without a summary, and those that lack rows. results are the texts'; stored ones show it themselves.

@@ -17,7 +17,7 @@ func TestConclude(t *testing.T) {
 			"the launch: 2 separate runs of 2 ranks, not one of 4", "MPI=1"},
 		{"allgather-4gib-wrong-but-fast.txt", "FAILED: wrong data in 2 of 2 results, first in all_gather 4 GiB", "", "NCCL_PROTO=^LL128"},
 		{"human-edited-scaling-table.txt", "not checked", "", ""},
-		{"stall-after-header.txt", "nothing was measured; 1 test hung or killed before the first row",
+		{"stall-after-header.txt", "nothing was measured; 1 test hung or killed",
 			"the first collective never finished", "suspect the path between GPUs"},
 		{"hash-stripped-truncated-mid-row.txt", "nothing was measured", "", "to its end"},
 		{"perftest-mr-fail-gpu-memory.txt", "nothing was measured; 5 tests FAILED", "GPU memory registration failed", "busbw check"},

@@ -71,7 +71,7 @@ const (
 	Partial    = parser.Partial   // the printed average shows that rows are missing
 	NoSummary  = parser.NoSummary // truncated or still running
 	Bare       = parser.Bare      // the format has no summary
-	Hang       = parser.Hang      // a header without rows or an error
+	Hang       = parser.Hang      // it stopped without an error
 	Failed     = parser.Failed
 	Unreadable = parser.Unreadable // it has rows, but none could be parsed
 )

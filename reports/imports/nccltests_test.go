@@ -112,7 +112,7 @@ func TestConsecutiveRuns(t *testing.T) {
 	// The first was killed after two rows, the second came from the next job.
 	cut := strings.Index(plainLog, "     4194304")
 	text, all = importText(t, plainLog[:cut]+plainLog)
-	if len(text.Runs) != 2 || len(all) != 10 || text.Runs[0].State != NoSummary || text.Runs[1].State != Complete ||
+	if len(text.Runs) != 2 || len(all) != 10 || text.Runs[0].State != Hang || text.Runs[1].State != Complete ||
 		text.Runs[1].Beside != 1 {
 		t.Errorf("%+v", text)
 	}

@@ -51,6 +51,10 @@ type Finding struct {
 	WholeNode bool     `json:"-"` // Deprecated: it is never set.
 	Nodes     []string `json:"-"` // if it is about several nodes together
 
+	// Excuse says why a missed limit proves no fault. Such a finding is a warning, but its results do not pass.
+	Excuse    string `json:"-"`
+	Predicted bool   `json:"-"` // no limit applies, and the result was compared with a prediction instead
+
 	Difference *Difference `json:"-"` // set if it is about a fact in which the nodes differ
 }
 

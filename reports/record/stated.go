@@ -48,6 +48,7 @@ type Lack string
 // The values of Stated.LogLacks.
 const (
 	LacksRows  Lack = "rows"  // a test is truncated, or has skipped sizes
+	LacksEnd   Lack = "end"   // busbw wrote the log, and says that its run did not finish
 	LacksTable Lack = "table" // a test has no readable row
 )
 

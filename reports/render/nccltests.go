@@ -33,7 +33,8 @@ type NCCLTestsOptions struct {
 type NCCLTest struct {
 	measurements []*record.Measurement
 	options      NCCLTestsOptions
-	isCut        bool // its run has fewer results than it planned
+	isCut        bool   // it or its run did not succeed, so it has no summary
+	incomplete   string // why its run did not finish; "" if it did, or if it is an imported log
 }
 
 // NCCLTests divides results into tests. Many parsers read only the first, so the order is global, cross, intra.
@@ -46,13 +47,25 @@ func NCCLTests(results []record.Result, o NCCLTestsOptions) (tests []NCCLTest) {
 	} else {
 		measurements = record.Measurements(results)
 	}
-	stored := map[string]int{} // by run
+	stored, hasFailed := map[string]int{}, map[string]bool{} // by run
 	for i := range results {
-		stored[results[i].Run]++
+		r := &results[i]
+		stored[r.Run]++
+		hasFailed[r.Run] = hasFailed[r.Run] || r.Error != "" && r.Verb == record.RunVerb // an acceptance expects some refusals
 	}
-	endedEarly := func(m *record.Measurement) bool { return stored[m.Run] < m.Planned }
 	for _, test := range sliceutil.GroupBy(sliceutil.Pointers(measurements), testKey) {
-		tests = append(tests, NCCLTest{test, o, slices.ContainsFunc(test, endedEarly)})
+		t := NCCLTest{measurements: test, options: o}
+		for _, m := range test {
+			switch {
+			case stored[m.Run] < m.Planned:
+				t.incomplete = "the run has fewer results than it planned"
+			case hasFailed[m.Run]:
+				t.incomplete = "a test of the run failed"
+			}
+			t.isCut = t.isCut || t.incomplete != "" || m.Stated != nil && m.Stated.Cut
+		}
+		t.isCut = t.isCut || t.failures() != nil
+		tests = append(tests, t)
 	}
 	slices.SortStableFunc(tests, func(a, b NCCLTest) int {
 		return scopeWidthOrder(a.measurements[0].Scope) - scopeWidthOrder(b.measurements[0].Scope)
@@ -145,7 +158,14 @@ func (t NCCLTest) failures() (texts []string) {
 				textfmt.SanitizeText(err.Error())))
 		}
 	}
-	return texts
+	last := t.measurements[len(t.measurements)-1]
+	if texts != nil || last.Stated == nil {
+		return texts
+	}
+	if why := cmp.Or(last.Stated.Crash, last.LogFailure()); why != "" { // of an imported log
+		return []string{"FAILED after " + bytesText(&last.Result) + ": " + textfmt.SanitizeText(why)}
+	}
+	return nil
 }
 
 // iterationStats returns the summary of -I, or nil if it is off or m has no times of single iterations.

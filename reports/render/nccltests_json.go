@@ -54,7 +54,8 @@ type ncclJSONConfig struct {
 	PerIter    bool         `json:"per_iter_timing,string"`
 	Skip       int          `json:"per_iter_skip"`
 	Devices    []ncclDevice `json:"devices"`
-	Origin     string       `json:"busbw"` // not in nccl-tests
+	Origin     string       `json:"busbw"`                      // not in nccl-tests
+	Incomplete string       `json:"busbw_incomplete,omitempty"` // likewise
 }
 
 type ncclJSONRow struct {
@@ -99,7 +100,7 @@ func (t NCCLTest) WriteJSON(w io.Writer, args []string) error {
 		Threads: threads, GPUs: gpus, MinBytes: sizes[0], MaxBytes: sizes[len(sizes)-1], Warmup: m.Warmup, Iterations: m.Iterations(),
 		Aggregate: max(m.Aggregate, 1), Validation: validationIterations(t.measurements), Graph: m.GraphLaunches,
 		Blocking: m.Mode != record.Pipelined, PerIter: t.options.PerIteration, Skip: t.options.Skip, Devices: devicesOf(m),
-		Origin: t.origin(),
+		Origin: t.origin(), Incomplete: t.incomplete,
 	}
 	for _, h := range t.timedRows() {
 		m := h.either()

@@ -220,7 +220,7 @@ func TestNcclTestsFailures(t *testing.T) {
 	bad.Error = "rank 1: no bandwidth"
 	text := string(render(t, "nccl", []record.Result{bad}))
 	if !strings.Contains(text, "# error: FAILED 8 B ring: launch 0: rank 1: no bandwidth\n") ||
-		strings.Index(text, "bandwidth") != strings.Index(text, "# Avg bus bandwidth")+len("# Avg bus ") {
+		strings.Contains(text, "# Avg bus bandwidth") || strings.Contains(text, "OK") {
 		t.Errorf("failed size:\n%s", text)
 	}
 }

@@ -109,8 +109,10 @@ func (t NCCLTest) writeSummary(b *bytes.Buffer) {
 	if !t.isCut || wrong > 0 {
 		fmt.Fprintf(b, "# Out of bounds values : %d %s\n", wrong, verdict)
 	}
+	if t.incomplete != "" {
+		fmt.Fprintf(b, "# incomplete: %s\n", t.incomplete)
+	}
 	if t.isCut {
-		b.WriteString("# incomplete: the run has fewer results than it planned\n")
 		return
 	}
 	fmt.Fprintf(b, "# Avg bus bandwidth    : %s \n", mean)

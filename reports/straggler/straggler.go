@@ -231,7 +231,7 @@ var thresholds = [numEvidence]threshold{
 		Reason: "a slot with half of the lanes, or of the previous generation, costs more",
 	},
 	LargestSize: {
-		What:   "bandwidth at the largest size of a test whose best size passes, against its limit (a warning)",
+		What:   "bandwidth at the largest size of a test whose best size passes, against its limit",
 		Metric: Bandwidth, Margin: 0.30,
 		Reason: "healthy clusters dip at single sizes, but in no published table that far",
 	},

@@ -38,5 +38,5 @@ func TestAProfileChoosesTheLocalTest(t *testing.T) {
 		t.Errorf("%d results, the first of %d B on %d nodes", len(all), all[0].Bytes, all[0].Nodes)
 	}
 	// A node that lacks GPUs is not judged by a part of them.
-	u.enter("busbw run --profile ./eight.yaml -n 1 -w 0 --op all_reduce --scope intra --sizes 64K", 0)
+	u.enter("busbw run --profile ./eight.yaml -n 1 -w 0 --op all_reduce --scope intra --sizes 64K", 1)
 }

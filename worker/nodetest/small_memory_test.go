@@ -40,7 +40,7 @@ func TestSmallGPUsLowerTheSizes(t *testing.T) {
 	for _, c := range []struct {
 		limitFrom   string
 		run, report int
-	}{{"16M", 0, 0}, {"1G", 1, 3}, {"2G", 0, 0}} {
+	}{{"16M", 0, 0}, {"1G", 1, 1}, {"2G", 0, 0}} {
 		const limit = "  - {test: all_reduce, scope: intra, bytes: %s, at_least: 0.00001, unit: GB/s, source: this test}\n"
 		profile := "name: own\nlimits:\n" + fmt.Sprintf(limit, "1M") + fmt.Sprintf(limit, c.limitFrom)
 		if err := os.WriteFile(u.dir+"/own.yaml", []byte(profile), 0o600); err != nil {

@@ -273,8 +273,11 @@ func (g *collector) readMixed(name string, in io.Reader) error {
 // truncatedRuns returns the tests of a log that end before their summary.
 func truncatedRuns(worlds []imports.Run) (cuts []TruncatedRun) {
 	for _, w := range worlds {
-		if w.State == imports.NoSummary || w.State == imports.Unreadable {
+		switch {
+		case w.State == imports.NoSummary || w.State == imports.Unreadable:
 			cuts = append(cuts, TruncatedRun{Run: w.Run, Why: w.EndedBy})
+		case w.Rows > 0 && (w.State == imports.Hang || w.State == imports.Failed):
+			cuts = append(cuts, TruncatedRun{Run: w.Run, Why: w.Cause})
 		}
 	}
 	return cuts

@@ -2,6 +2,7 @@ package nccltests
 
 import (
 	"maps"
+	"strings"
 
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
@@ -31,6 +32,8 @@ type block struct {
 	skippedRows   int    // rows that could not be parsed
 	held          int    // rows and lines that count against the sink's limit
 	err           string // from "# error: ..."
+	unfinished    bool   // from busbw's "# incomplete: ..."
+	isFollowed    bool   // the next test of the same process has ended the block
 	cmd           command
 	version       map[string]string
 	exports       map[string]string // variables set before the block
@@ -58,6 +61,15 @@ func (blk *block) runs() int {
 
 // closed reports whether all runs have printed their summary.
 func (blk *block) closed() bool { return max(len(blk.averages), len(blk.validations)) >= blk.runs() }
+
+// busbwFailure returns the size that busbw could not measure and why, or "". nccl-tests prints NCCL's last error in the same place,
+// also after a good run.
+func (blk *block) busbwFailure() string {
+	if failure, ok := strings.CutPrefix(blk.err, "FAILED "); ok {
+		return failure
+	}
+	return ""
+}
 
 // marker is a kind of line that each run prints once, so that a repetition may begin a new block.
 type marker int
@@ -94,6 +106,7 @@ func (s *Reader) blockFor(m marker) *block {
 	if blk := s.block; blk != nil {
 		repeated := m != onRow && blk.seen(m) >= blk.runs() && len(blk.rows) > 0
 		if blk.closed() || repeated {
+			blk.isFollowed = m == onStart || m == onBanner // an excerpt may have only the other lines
 			s.Finish()
 		}
 	}
@@ -163,6 +176,7 @@ func (blk *block) setHeader(l layout) {
 // beforeStart ends the block when another operation starts without a summary in between.
 func (s *Reader) beforeStart(op string) {
 	if blk := s.block; blk != nil && blk.headers <= 1 && blk.starts == 1 && blk.op != op {
+		blk.isFollowed = true
 		s.Finish()
 	}
 }
@@ -181,7 +195,7 @@ func (s *Reader) beforeBanner(b banner) {
 		return
 	}
 	started := blk.starts > 1 // that line precedes the banner, so it belongs to the next block
-	blk.starts = min(blk.starts, 1)
+	blk.starts, blk.isFollowed = min(blk.starts, 1), true
 	s.Finish()
 	if blk.headers == 0 && len(s.version) == 0 { // NCCL's version for the next test may have been printed by now
 		s.version = maps.Clone(blk.version)

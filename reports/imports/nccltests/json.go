@@ -167,6 +167,7 @@ type reportConfig struct {
 	Blocking   any    `json:"blocking_collectives"` // "true" or "false"
 	PerIter    any    `json:"per_iter_timing"`      // likewise
 	Busbw      string `json:"busbw"`                // the header line, if busbw wrote the report
+	Incomplete string `json:"busbw_incomplete"`     // why its run ended early
 	Min        int64  `json:"minimum_bytes"`
 	Max        int64  `json:"maximum_bytes"`
 	Devices    []struct {
@@ -364,6 +365,7 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 		blk.devices = c.allDevices()
 	}
 	blk.op, blk.rows, blk.validations, blk.averages, blk.err = j.op, j.rows, j.validations, j.averages, j.err
+	blk.unfinished = j.config.Incomplete != ""
 	job.began = j.began
 	st.Finish()
 	s.Findings = append(s.Findings, job.NCCL.Findings(s.Name, singleNode(s.Runs))...)

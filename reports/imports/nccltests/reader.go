@@ -295,8 +295,13 @@ func (s *Reader) parseNotice(t []byte) bool {
 		}
 		return true
 	case bytes.HasPrefix(t, []byte("# error: ")):
-		if s.block != nil {
+		if s.block != nil && s.block.busbwFailure() == "" { // the first is the cause
 			s.block.err = string(t[9:min(len(t), 300)])
+		}
+		return true
+	case bytes.HasPrefix(t, []byte("# incomplete: ")):
+		if s.block != nil {
+			s.block.unfinished = true
 		}
 		return true
 	case contains(t, "rccl-tests:") || bytes.HasPrefix(t, []byte("RCCL version")):
@@ -343,6 +348,7 @@ func (s *Reader) parseCommandLine(t []byte) bool {
 	}
 	if blk := s.block; blk != nil &&
 		(blk.closed() || len(blk.rows) > 0 && t[0] != '#' || blk.hasHashHeader && c.min >= 0 && s.Label == "") {
+		blk.isFollowed = true
 		s.Finish()
 	}
 	if s.continuedEnv != nil {

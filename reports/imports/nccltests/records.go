@@ -277,11 +277,18 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	// A run that hangs in its first size leaves the beginning of one row.
 	isUnreadable := len(blk.rows) == 0 && blk.skippedRows > 0 &&
 		(blk.closed() || blk.skippedRows > blk.runs() && failure == "" && cause == nil)
+	w.Unfinished = blk.unfinished
 	switch {
+	case blk.busbwFailure() != "": // up to 0.13, busbw printed a summary all the same
+		failure = "busbw reported a failure: " + blk.busbwFailure()
+		w.Fail(parser.Failed, failure, "")
 	case w.Rows > 0 && (run.validation != nil || run.average != nil):
 		w.State = parser.Complete
 	case run.label != "":
 		w.State = parser.Bare
+	case failure == "" && blk.isFollowed && blk.busbwHeader == nil && blk.runs() == 1 && blk.stopsEarly(run):
+		failure = "the test stopped after " + textfmt.Size(run.rows[w.Rows-1].size) + " without a message, and the next one began"
+		w.Fail(parser.Hang, failure, "repeat that test alone, with NCCL_DEBUG=INFO")
 	case w.Rows > 0:
 		w.State = parser.NoSummary
 	case isUnreadable:
@@ -326,7 +333,7 @@ func showsDifference(r row) bool {
 func (w *testRun) resolveCrash(f *failures, failure string) {
 	switch {
 	case f.cancelled:
-	case w.State == parser.NoSummary || w.State == parser.Failed:
+	case w.State == parser.NoSummary || w.State == parser.Failed || w.State == parser.Hang:
 		w.crash, f.fatal = failure, "" // a retry in the same block is not to blame
 	case w.State == parser.Complete && !w.Failed: // after wrong data, the launcher only repeats the exit status
 		w.crash = f.fatal
