@@ -293,7 +293,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	if !e.bad && c.Note == "" {
 		c.AddNote(e.irregular)
 	}
-	switch lack := e.lack(measured); {
+	switch lack := e.lack(results); {
 	case e.cause != "" && e.bad:
 		c.Behind = e.cause
 		c.Propose(conclusion.StepFailedJob, e.next)
