@@ -365,7 +365,7 @@ test-histories: ## the rules for verdicts, on SEEDS random histories of each com
 .PHONY: test-deliveries
 DELIVERIES ?= 0
 test-deliveries: ## the verdicts on random simulated deliveries with known faults (FIRST_SEED, ROWS)
-	GOGC=400 go test -count=1 -vet=off -timeout 0 -cpu 1 -v -run '^TestTableOfDeliveries$$/^($(ROWS))' ./coordinator/measure \
+	GOGC=400 go test -count=1 -vet=off -timeout 0 -cpu 1 -v -run '^TestTableOfDeliveries/^($(ROWS))' ./coordinator/measure \
 	  -deliveries -first-seed $(FIRST_SEED) -seeds $(DELIVERIES)
 
 test-histories-more: ## 400 histories of each command after those of CI

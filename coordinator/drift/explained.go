@@ -39,6 +39,7 @@ func (l *Log) ratesOfPorts(parts []slowPart, sends bool) portRates {
 	for _, s := range l.samplesOf(len(l.kinds) - 1) {
 		for _, port := range s.ends() {
 			if worst[port] > 0 {
+				s.alone, s.needsRepeat = 0, false // the collectives ran under load too
 				transfers[port] = append(transfers[port], s)
 			}
 		}

@@ -22,6 +22,8 @@ type Log struct {
 	byKey   map[string]*caseSeries
 	nodes   []string
 	samples []sample
+	sides   map[sideKey]*sideHistory
+	lagging []int // the samples of the current round that call for a repeat
 	// byMedians means that the history began before 0.10, without means. Against its medians, means would look like a slowdown.
 	byMedians bool
 	kinds     []pairs.TestKind    // of the pair tests
@@ -69,11 +71,12 @@ func NewLog() *Log {
 	return &Log{
 		byKey: map[string]*caseSeries{}, bySensor: map[sensorKey]*sensor{}, gone: map[string]Absence{}, hosts: map[string]bool{},
 		ports: map[nodeRail]string{}, tested: map[string]*nodeRounds{}, paths: pathHistory{best: map[nodeTest]bestPath{}},
+		sides: map[sideKey]*sideHistory{},
 	}
 }
 
 // Begin starts a round.
-func (l *Log) Begin(at time.Time) { l.at = append(l.at, at) }
+func (l *Log) Begin(at time.Time) { l.at, l.lagging = append(l.at, at), nil }
 
 // Rounds returns the number of rounds started.
 func (l *Log) Rounds() int { return len(l.at) }
@@ -144,9 +147,7 @@ func (l *Log) Add(key string, r record.Result) {
 		l.checkPath(&r)
 	}
 	if r.Scope == record.PairScope {
-		if r.Error == "" && !wrong {
-			l.addPairs(r)
-		}
+		l.addPairs(r)
 		return
 	}
 	f := l.byKey[key]
@@ -180,32 +181,59 @@ func groupOf(r record.Result) string {
 
 // addPairs records the transfers of a pair test.
 func (l *Log) addPairs(r record.Result) {
-	if len(r.RankP50) != 2*len(r.Pairs) || r.Root == nil || r.Bytes <= maxSmallBytes/16 {
+	if !hasBandwidths(&r) {
 		return
 	}
-	kind := slices.Index(l.kinds, pairs.KindOfResult(r))
-	if kind < 0 {
-		kind, l.kinds = len(l.kinds), append(l.kinds, pairs.KindOfResult(r))
+	kind := pairs.KindOfResult(r)
+	if !slices.Contains(l.kinds, kind) {
+		l.kinds = append(l.kinds, kind)
+	}
+	l.byMedians = l.byMedians || len(r.RankMean) == 0
+	for _, p := range r.Pairs {
+		l.ports[nodeRail{r.Hosts[p.A], p.Rail}] = portOf(&r, p.A, p.Rail)
+		l.ports[nodeRail{r.Hosts[p.B], p.Rail}] = portOf(&r, p.B, p.Rail)
+	}
+	test := l.transfersOf(&r)
+	if r.Alone {
+		l.addAlone(test)
+		return
+	}
+	l.addTogether(test)
+	for _, s := range test {
+		l.countRound(l.nodes[s.a], s.rail, kind)
+		l.countRound(l.nodes[s.b], s.rail, kind)
+	}
+}
+
+// hasBandwidths reports whether a pair test has a valid time for one direction of each pair.
+func hasBandwidths(r *record.Result) bool {
+	return r.Error == "" && !r.HasWrongData() && len(r.RankP50) == 2*len(r.Pairs) && r.Root != nil && r.Bytes > maxSmallBytes/16
+}
+
+// transfersOf returns the transfers of a pair test in the current round, or nil if it has no valid bandwidths.
+func (l *Log) transfersOf(r *record.Result) (test []sample) {
+	if !hasBandwidths(r) {
+		return nil
+	}
+	kind := slices.Index(l.kinds, pairs.KindOfResult(*r))
+	if kind < 0 { // addPairs will give it this index
+		kind = len(l.kinds)
 	}
 	times := r.RankTimes()
-	if l.byMedians = l.byMedians || len(r.RankMean) == 0; l.byMedians {
+	if l.byMedians {
 		times = r.RankP50
 	}
 	for i, p := range r.Pairs {
 		s := sample{round: len(l.at) - 1, a: l.node(r.Hosts[p.A]), b: l.node(r.Hosts[p.B]), rail: p.Rail, kind: kind,
-			seconds: max(times[2*i], times[2*i+1])}
-		l.ports[nodeRail{r.Hosts[p.A], p.Rail}] = portOf(&r, p.A, p.Rail)
-		l.ports[nodeRail{r.Hosts[p.B], p.Rail}] = portOf(&r, p.B, p.Rail)
+			seconds: max(times[2*i], times[2*i+1]) / float64(r.Bytes)} // per byte, so that different sizes are comparable
 		if *r.Root == 1 {
 			s.a, s.b = s.b, s.a
 		}
 		if s.a != s.b && s.seconds > 0 {
-			s.seconds /= float64(r.Bytes) // per byte, so that different sizes are comparable
-			l.samples = append(l.samples, s)
-			l.countRound(r.Hosts[p.A], p.Rail, l.kinds[kind])
-			l.countRound(r.Hosts[p.B], p.Rail, l.kinds[kind])
+			test = append(test, s)
 		}
 	}
+	return test
 }
 
 type nodeRail struct {

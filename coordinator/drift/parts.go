@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -16,6 +17,9 @@ type sample struct {
 	round, a, b, rail int // data goes from a to b
 	seconds           float64
 	kind              int // index in Log.kinds
+
+	alone       float64 // the time of its repeat, or of one that stands for it; 0 if there is none
+	needsRepeat bool    // it lagged, in a round that had repeats
 }
 
 // portSide is one side of a port of a node.
@@ -129,6 +133,9 @@ func findSlowParts(nodes []string, all []sample, gone []bool, rounds int, find f
 
 func (s sample) ends() [2]portSide { return [2]portSide{{s.a, s.rail, true}, {s.b, s.rail, false}} }
 
+// best returns the shorter time of a transfer and its repeat.
+func (s sample) best() float64 { return min(s.seconds, cmp.Or(s.alone, s.seconds)) }
+
 // partSearch is the state of findSlowParts.
 type partSearch struct {
 	all       []sample
@@ -178,7 +185,7 @@ func (s *partSearch) isGone(sample int) bool { return s.gone[sample] }
 func (s *partSearch) fastestOf(samples []int, isIgnored func(sample int) bool) []float64 {
 	v := slices.Repeat([]float64{math.NaN()}, s.rounds)
 	for _, i := range samples {
-		if r := s.all[i].round; !isIgnored(i) && !(v[r] < s.ratio[i]) {
+		if r := s.all[i].round; !isIgnored(i) && !math.IsNaN(s.ratio[i]) && !(v[r] < s.ratio[i]) {
 			v[r] = s.ratio[i]
 		}
 	}
@@ -234,7 +241,9 @@ func (s *partSearch) slowWith(worst portSide, intervals []SlowInterval) (slow []
 func (s *partSearch) dependsOnPartner(port portSide, intervals []SlowInterval) bool {
 	type meetings struct{ slow, fast int }
 	with, least := map[int]meetings{}, intervals[0].halfway()
-	saysNothing := func(i int) bool { return s.all[i].round < intervals[0].From || s.gone[i] && s.ratio[i] > least }
+	saysNothing := func(i int) bool {
+		return s.all[i].round < intervals[0].From || math.IsNaN(s.ratio[i]) || s.gone[i] && s.ratio[i] > least
+	}
 	samples := slices.DeleteFunc(slices.Clone(s.of[port]), saysNothing)
 	for len(samples) > 0 && s.ratio[samples[len(samples)-1]] <= least { // it may have recovered
 		samples = samples[:len(samples)-1]
@@ -244,11 +253,11 @@ func (s *partSearch) dependsOnPartner(port portSide, intervals []SlowInterval) b
 	}
 	// A path through shared uplinks may always have been as slow as the port is now. It has not stayed fast.
 	slowed := sliceutil.Filter(samples, func(i int) bool { return s.ratio[i] > least })
-	slowSeconds := quantile(sliceutil.Map(slowed, func(i int) float64 { return s.all[i].seconds }), slowPathQuantile)
+	slowSeconds := quantile(sliceutil.Map(slowed, func(i int) float64 { return s.all[i].best() }), slowPathQuantile)
 	leastSeconds := slowSeconds * least / intervals[0].Factor
 	for _, i := range samples {
 		partner := s.all[i].a + s.all[i].b - port.node
-		m, isSlow := with[partner], s.ratio[i] > least || s.all[i].seconds > leastSeconds
+		m, isSlow := with[partner], s.ratio[i] > least || s.all[i].best() > leastSeconds
 		with[partner] = meetings{m.slow + stats.Bit(isSlow), m.fast + stats.Bit(!isSlow)}
 	}
 	var fastPartners, repeats, exceptions int
@@ -276,25 +285,34 @@ func (s *partSearch) remove(ports []portSide, intervals []SlowInterval, explaine
 }
 
 // relativeTimes returns the time of each transfer relative to the typical time of its path. A path with few samples may have been
-// slow in all of them, so its typical time is at most that of the slow paths at the start.
+// slow in all of them, so its typical time is at most that of the slow paths at the start. A transfer is no slower than its repeat,
+// and a slow one that lacks its repeat is NaN.
 func relativeTimes(all []sample) []float64 {
-	if len(all) == 0 {
-		return nil
-	}
 	type way struct{ a, b, rail int }
 	by := map[way][]int{}
 	for i, s := range all {
 		k := way{s.a, s.b, s.rail}
 		by[k] = append(by[k], i)
 	}
-	out, atStart := make([]float64, len(all)), slowPathsAtStart(all)
+	atStart := slowPathsAtStart(all, func(s sample) float64 { return s.seconds })
+	aloneAtStart := slowPathsAtStart(all, func(s sample) float64 { return s.alone })
+	out := make([]float64, len(all))
 	for k, samples := range by {
 		typical := quantile(sliceutil.Map(samples, func(i int) float64 { return all[i].seconds }), pathQuantile)
+		typicalAlone := typical
 		if len(samples) < minPathSamples {
 			typical = min(typical, atStart[k.rail])
+			typicalAlone = min(typical, cmp.Or(aloneAtStart[k.rail], typical))
 		}
 		for _, i := range samples {
-			out[i] = all[i].seconds / typical
+			switch s := all[i]; {
+			case s.alone > 0: // on a shared path, a repeat is faster than is typical
+				out[i] = min(s.seconds, max(s.alone, typicalAlone)) / typicalAlone
+			case s.needsRepeat && straggler.Drift.Slow(s.seconds, typical):
+				out[i] = math.NaN()
+			default:
+				out[i] = s.seconds / typical
+			}
 		}
 	}
 	return out
@@ -303,14 +321,18 @@ func relativeTimes(all []sample) []float64 {
 // slowPathsAtStart returns, by rail, the time of the slower paths among each port's first transfers. Paths through shared uplinks are
 // slower than the others from the start, and a series of such partners is no slowdown. The rails are pooled, because few paths of
 // one may collide. But no rail gets a longer time than it has shown, or a slow rail would hide the faults of the others.
-func slowPathsAtStart(all []sample) map[int]float64 {
+// timeOf returns 0 for a transfer without such a time.
+func slowPathsAtStart(all []sample, timeOf func(sample) float64) map[int]float64 {
 	sent, byRail := map[portSide]int{}, map[int]float64{}
 	var first []float64
 	for _, s := range all {
 		sender := s.ends()[0]
-		if sent[sender]++; sent[sender] <= minPathSamples {
-			first, byRail[s.rail] = append(first, s.seconds), max(byRail[s.rail], s.seconds)
+		if sent[sender]++; sent[sender] <= minPathSamples && timeOf(s) > 0 {
+			first, byRail[s.rail] = append(first, timeOf(s)), max(byRail[s.rail], timeOf(s))
 		}
+	}
+	if first == nil {
+		return nil
 	}
 	pooled := quantile(first, slowPathQuantile)
 	for rail, longest := range byRail {

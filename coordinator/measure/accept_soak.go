@@ -124,7 +124,7 @@ func (b *blockRun) soakRound(ctx context.Context, w *driftMonitor, members []clu
 	next := order[w.log.Rounds()%max(1, len(order)):]
 	w.log.Begin(time.Now())
 	var all []record.Result
-	broken := b.measureSoakRound(ctx, next, func(r record.Result) error {
+	broken := b.measureSoakRound(ctx, w, next, func(r record.Result) error {
 		r.Thin(storedSamples)
 		all = append(all, r)
 		return nil
@@ -145,7 +145,7 @@ func (b *blockRun) soakRound(ctx context.Context, w *driftMonitor, members []clu
 }
 
 // measureSoakRound measures an all_reduce within each node, one over all nodes, and the first of the rounds of disjoint pairs.
-func (b *blockRun) measureSoakRound(ctx context.Context, rounds [][][2]int, keep func(record.Result) error) error {
+func (b *blockRun) measureSoakRound(ctx context.Context, w *driftMonitor, rounds [][][2]int, keep func(record.Result) error) error {
 	s, req := b.bench, b.req
 	blocks := []int{1, len(s.Nodes)}
 	if s.Nodes[0].Ranks == 1 {
@@ -162,7 +162,7 @@ func (b *blockRun) measureSoakRound(ctx context.Context, rounds [][][2]int, keep
 		}
 	}
 	if len(s.Nodes) > 1 && b.opts.Engine != record.NCCLEngine { // on NCCL, each round would create communicators
-		return measurePairs(ctx, s, req, rounds[0], b.opts.Bytes, keep)
+		return w.measurePairs(rounds[0], collectivePairs(ctx, s, req, b.opts.Bytes), keep)
 	}
 	return nil
 }

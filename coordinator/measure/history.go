@@ -132,7 +132,7 @@ func (l *roundLog) beginsRound(r record.Result, test string) bool {
 		return true
 	case r.Verb == record.WatchVerb && r.Run != "": // each test is a launch, whatever its kind
 		return r.Run != l.run || r.Launch != l.launch
-	case r.IsIncident(), r.Verb == record.RunVerb && len(r.Pairs) > 0: // these end a round
+	case r.IsIncident(), r.Alone, r.Verb == record.RunVerb && len(r.Pairs) > 0: // these end a round
 		return false
 	}
 	return l.seen[test]

@@ -232,7 +232,8 @@ func (r *repeater) testPairs(ctx context.Context, b *bench.Bench, round [][2]int
 	req := pairRequest(r.req, pairTime)
 	b.SetRequest(req)
 	defer b.SetRequest(r.req)
-	return measurePairs(ctx, b, req, round, min(maxPairBytes, max(slices.Max(r.req.Sizes), minPairBytes)), keep)
+	bytes := min(maxPairBytes, max(slices.Max(r.req.Sizes), minPairBytes))
+	return r.measurePairs(round, collectivePairs(ctx, b, req, bytes), keep)
 }
 
 // pairRequest returns a request for short pair tests with the settings of like.
@@ -247,29 +248,4 @@ func pairRequest(like *bench.Request, each time.Duration) *bench.Request {
 	req.Mode, req.WaitEach = record.Barrier, false
 	req.GraphLaunches, req.Unalign, req.NullStream, req.Average, req.CPUTime = 0, 0, false, "", false
 	return &req
-}
-
-// measurePairs measures disjoint pairs on every rail, first in one direction, then in the other.
-func measurePairs(
-	ctx context.Context, b *bench.Bench, req *bench.Request, round [][2]int, bytes int64, keep func(record.Result) error,
-) error {
-	var cases []bench.Case
-	for _, way := range []bench.Direction{bench.Forward, bench.Reverse} {
-		more, err := b.PairCases(req, b.OnEveryRail(round), way, bytes)
-		if err != nil {
-			return err
-		}
-		cases = append(cases, more...)
-	}
-	for _, c := range cases {
-		res, err := b.Measure(ctx, c)
-		if err != nil {
-			return caseError(c, err)
-		}
-		res.Thin(storedSamples)
-		if err := keep(res); err != nil {
-			return err
-		}
-	}
-	return nil
 }

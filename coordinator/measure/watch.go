@@ -309,7 +309,7 @@ func (o WatchOptions) tooShort(nodes, earlier int, interval time.Duration) strin
 		(time.Duration(missing)*interval + time.Second - 1).Truncate(time.Second), flag)
 }
 
-// measureRound measures disjoint pairs on every rail, in one direction and then in the other.
+// measureRound measures disjoint pairs on a launch.
 func (w *watcher) measureRound(ctx context.Context, b *bench.Bench, round [][2]int) (results []record.Result, err error) {
 	tester, err := bench.NewPairTester(ctx, b, w.req, w.opts.Bytes)
 	if err != nil {
@@ -319,25 +319,16 @@ func (w *watcher) measureRound(ctx context.Context, b *bench.Bench, round [][2]i
 		w.logf("warning: " + strings.Join(tester.Warnings, "; "))
 		w.warnedOfMemory = true
 	}
-	cases, err := tester.RoundCases(round, bench.Forward, bench.Reverse)
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range cases {
-		more, err := tester.Measure(ctx, c)
-		if err != nil {
-			return results, caseError(c, err)
+	meter := pairMeter{cases: tester.RoundCases, measure: func(c bench.Case) ([]record.Result, error) { return tester.Measure(ctx, c) }}
+	err = w.measurePairs(round, meter, func(r record.Result) error {
+		if r.WasCPUBusy() && !w.warnedOfCPUs {
+			w.logf("warning: " + r.Error + "; such tests are left out")
+			w.warnedOfCPUs = true
 		}
-		for _, r := range more {
-			if r.WasCPUBusy() && !w.warnedOfCPUs {
-				w.logf("warning: " + r.Error + "; such tests are left out")
-				w.warnedOfCPUs = true
-			}
-			r.Thin(storedSamples)
-			results = append(results, r)
-		}
-	}
-	return results, nil
+		results = append(results, r)
+		return nil
+	})
+	return results, err
 }
 
 // reportGPUFaults returns the nodes with a port that could not use GPU memory, and prints those for which that is new.

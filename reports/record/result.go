@@ -51,6 +51,7 @@ type Result struct {
 	LongRound bool       `json:"long_round,omitempty"` // PairScope: part of the search for unsteady ports
 	Series    int        `json:"series,omitempty"`     // long rounds with the same number kept their connections
 	Suspect   *Pair      `json:"suspect,omitempty"`    // a long round of a trial: the port of its A is the suspect
+	Alone     bool       `json:"alone,omitempty"`      // a watch or soak has repeated this pair, which was slow in the same round
 	PairPorts *PairPorts `json:"pair_ports,omitempty"` // PairScope; absent before 0.9, and if only NCCL knows the ports
 
 	Layout string `json:"layout,omitempty"` // NCCL engine: Processes or Threads; see RankLayout
