@@ -24,9 +24,10 @@ type streamRun struct {
 	timing, stopping  atomic.Bool   // set by commands
 	warm, timed, done chan struct{} // closed by the rank; a server or a failed client closes only done
 
-	seconds  []float64 // per message, for each timed round
-	total    float64   // seconds of the timed rounds
-	messages int       // in the timed rounds
+	seconds  []float64     // per message, for each timed round
+	total    float64       // seconds of the timed rounds
+	messages int           // in the timed rounds
+	untimed  time.Duration // between the rounds of the timed part
 	warmup   int
 	spoiled  spoiledRounds
 	isBusy   bool // too few rounds were not spoiled
@@ -65,6 +66,9 @@ func (s *streamRun) send(p streamer, now func() time.Duration) error {
 		if err != nil {
 			return err
 		}
+		if counts {
+			s.untimed += now() - began - toDuration(times[0]*float64(t.Count))
+		}
 		preemption := p.Preemption()
 		switch {
 		case counts && preemption.Spoils():
@@ -85,7 +89,11 @@ func (s *streamRun) send(p streamer, now func() time.Duration) error {
 		if !preemption.Spoils() || times[0] < per {
 			per = times[0]
 		}
-		next := streamCount(t.Count, per, s.length) + s.spoiled.extraMessages(per)
+		length := s.length
+		if s.hasGaps() && !timed {
+			length *= time.Duration(1 + len(s.seconds))
+		}
+		next := streamCount(t.Count, per, length) + s.spoiled.extraMessages(per)
 		if !warm && next < maxGrowth*t.Count {
 			warm = true
 			close(s.warm)
@@ -95,18 +103,22 @@ func (s *streamRun) send(p streamer, now func() time.Duration) error {
 	return nil
 }
 
+// hasGaps reports whether the untimed exchanges before the rounds add up to a round, as on busy CPUs. A stall that begins in one is
+// in no round, so a short test could miss all stalls. The rounds then grow: they have fewer gaps, and no period.
+func (s *streamRun) hasGaps() bool { return s.untimed > max(s.length/streamRounds, minRoundTime) }
+
 // hasMinimum reports whether the timed rounds give a result.
 func (s *streamRun) hasMinimum(spent time.Duration) bool {
 	return len(s.seconds) >= minStreamRounds && spent >= s.length
 }
 
-// isEnough reports whether the timed rounds suffice. Noisy ones may take four times as long as requested.
+// isEnough reports whether the timed rounds suffice. Noisy ones may take four times as long as requested. So do those with gaps.
 func (s *streamRun) isEnough(spent time.Duration) bool {
 	n := len(s.seconds)
 	if !s.hasMinimum(spent) {
 		return false
 	}
-	return n >= maxStreamRounds || spent >= 4*s.length || n >= minPairRounds && !stats.IsNoisy(s.seconds)
+	return n >= maxStreamRounds || spent >= 4*s.length || n >= minPairRounds && !stats.IsNoisy(s.seconds) && !s.hasGaps()
 }
 
 // outcome returns the times of a client. A stall lengthens only one round, so only the mean shows it.

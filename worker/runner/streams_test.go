@@ -2,6 +2,7 @@ package runner
 
 import (
 	"io"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -87,6 +88,44 @@ func TestStreamCountsItsStalls(t *testing.T) {
 	full, out := float64(run.test.Size)/50e9, run.outcome()
 	if mean, median := full/out.Mean, full/out.Median; mean < 0.4 || mean > 0.6 || median < 0.99 {
 		t.Errorf("the mean has %.2f of the rate and the median %.2f, want half and all", mean, median)
+	}
+}
+
+// A gappyPair is a port that sends for 30 ms and stalls for 20 ms. Its threads share their CPUs, so that the untimed exchange
+// before a round takes up to 8 ms of sending time.
+type gappyPair struct {
+	clockedPair
+	random *rand.Rand
+}
+
+// pass lets the port send for a time, and returns how long that took.
+func (p *gappyPair) pass(sending time.Duration) time.Duration {
+	const on, off = 30 * time.Millisecond, 20 * time.Millisecond
+	took := sending + (p.now%(on+off)+sending)/on*off
+	p.now += took
+	return took
+}
+
+func (p *gappyPair) Run(t rdma.Test) ([]float64, error) {
+	p.run.timing.Store(isClosed(p.run.warm))
+	p.run.stopping.Store(isClosed(p.run.timed))
+	p.pass(time.Duration(p.random.Int64N(int64(8 * time.Millisecond))))
+	return []float64{p.pass(toDuration(float64(t.Size*t.Count)/p.gbps/1e9)).Seconds() / float64(t.Count)}, nil
+}
+
+func TestStreamSeesStallsAlthoughSomeFallBetweenItsRounds(t *testing.T) {
+	passed := 0
+	for seed := range uint64(1000) {
+		run := &streamRun{test: rdma.Test{Verb: rdma.Write, Size: 16 << 20}, length: 50 * time.Millisecond,
+			warm: make(chan struct{}), timed: make(chan struct{})}
+		p := &gappyPair{clockedPair{run: run, gbps: 50}, rand.New(rand.NewPCG(seed, 1))}
+		must(t, run.send(p, func() time.Duration { return p.now }))
+		if float64(run.test.Size)/run.outcome().Mean/50e9 >= 0.8 {
+			passed++
+		}
+	}
+	if passed > 10 {
+		t.Errorf("a port at 60 %% of its rate reached 80 %% in %d of 1000 tests", passed)
 	}
 }
 
