@@ -25,6 +25,7 @@ type Finding struct {
 	Changes []SensorChange `json:"signs,omitempty"`
 
 	Ports  []string `json:"-"` // the slow ports of Node: "mlx5_2:1", or without RDMA "rail 2"
+	Rails  []int    `json:"-"` // of those ports
 	Inside bool     `json:"-"` // the collective within the nodes was slow: that of Node, or else of most
 	Share  float64  `json:"-"` // the fraction of its earlier rate that the part kept, at worst
 	// OfPaths means that Ports stayed fast with some partners, so that the cause is beyond their switch ports.
@@ -275,7 +276,7 @@ func (l *Log) findingsOfCases(s slowdown, parts []slowPart, times int) (out []Fi
 }
 
 func (l *Log) withPart(f Finding, p slowPart) Finding {
-	f.Node, f.Inside, f.OfPaths, f.Share = p.node, p.inside, p.ofPaths, lowestShare(p.intervals)
+	f.Node, f.Rails, f.Inside, f.OfPaths, f.Share = p.node, p.rails, p.inside, p.ofPaths, lowestShare(p.intervals)
 	for _, rail := range p.rails {
 		f.Ports = textfmt.AppendUnique(f.Ports, l.ports[nodeRail{p.node, rail}])
 	}

@@ -121,6 +121,9 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 		errs = append(errs, a.searchUnsteadyPorts(ctx, good))
 	}
 	if !slices.ContainsFunc(errs, endsAcceptance) {
+		errs = append(errs, a.recheckPairs(ctx, a.notFailed(good)))
+	}
+	if !slices.ContainsFunc(errs, endsAcceptance) {
 		errs = append(errs, a.measureNetwork(ctx, alike)) // last, because NCCL may hang in it
 	}
 	return nil, worstError(errs)

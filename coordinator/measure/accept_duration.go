@@ -19,6 +19,7 @@ const (
 	launchCost       = 4 * time.Second
 	deviceCost       = 100 * time.Millisecond // besides --time
 	pairRoundCost    = 5 * time.Second        // besides --time in each of pairDirections
+	recheckRoundCost = 3 * time.Second        // besides --time in two directions
 	ncclRoundCost    = 13 * time.Second
 	collectiveCost   = 3 * time.Second
 	communicatorCost = 3 * time.Second
@@ -63,7 +64,7 @@ func (a *acceptRun) estimate() time.Duration {
 	if o.Profile.IsForRacks() {
 		total += a.networkCost(nodes)
 	}
-	return min(total, o.Budget) + o.Soak
+	return min(total, o.Budget) + o.Soak + a.lastPairsCost(nodes)
 }
 
 // networkCost returns about how long measureNetwork takes if the largest rack has so many trays.

@@ -13,16 +13,19 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
 // soakStage alternates collectives and pair tests, with the GPUs under load, until each node has had the time of --soak.
-// A fault that appears only when the hardware is hot shows as a slowdown or ends the launch.
+// A fault that appears only when the hardware is hot shows as a slowdown or ends the launch. The soak compares a port
+// only with its own rounds, so it ends with the pair stage, which has limits.
 func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
-	good := a.notFailed(members)
+	began, good := time.Now(), a.notFailed(members)
 	req, path := new(*a.req), nativeInHost
 	req.Memory = cmp.Or(a.opts.Memory, bench.MemoryAuto) // with one GPU per rank, this exercises NVLink too
 	switch withGPUs := a.able(good, nativeInGPU); {
@@ -82,15 +85,57 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 		return nil
 	})
 	a.input.SoakLoad = load.least(left)
+	a.deadline = a.deadline.Add(time.Since(began)) // the soak has its own time
+	var last *pairs.Report
+	if err = a.pathError(path, err); err == nil {
+		last, err = a.pairsAfterSoak(ctx, left, burn)
+	}
 	if err == nil {
-		a.credit(soakName, left)
+		a.credit(soakName, a.remaining(left))
 	}
 	r := w.log.Judge()
+	if last != nil {
+		blameSlowLinks(r, last)
+		a.addLastPairs(withoutPortsOf(r, last), withoutNodesOf(r, hostNames(a.remaining(left))))
+	}
 	a.input.Findings = burn.log.UpdateChecks(a.input.Findings)
 	a.input.Findings = addNewFindings(a.input.Findings, peaks.findings(), "under load")
 	a.input.Findings = append(a.input.Findings, soakFindings(r, a.input.SoakLoad)...)
 	a.input.Findings = append(a.input.Findings, burn.findings(a.input.Topologies)...)
-	return nil, cmp.Or(a.pathError(path, err), file.Close())
+	return nil, cmp.Or(err, file.Close())
+}
+
+// blameSlowLinks attributes the slowdown of ports to their paths, if the last pairs have found slow links between switches and no
+// fault in that node. The soak may have given it no partner on its own leaf.
+func blameSlowLinks(r *drift.Report, last *pairs.Report) {
+	if !last.HasSlowLinks() {
+		return
+	}
+	for i, f := range r.Findings {
+		failsIt := func(c pairs.Culprit) bool { return c.Verdict == record.Fail && slices.Equal(c.Nodes, []string{f.Node}) }
+		if len(f.Ports) > 0 && !slices.ContainsFunc(last.Culprits, failsIt) {
+			r.Findings[i].OfPaths = true
+		}
+	}
+}
+
+// withoutPortsOf returns last without the ports that the soak has flagged. Its findings also say when they became slow.
+func withoutPortsOf(r *drift.Report, last *pairs.Report) *pairs.Report {
+	rest := *last
+	rest.Culprits = slices.DeleteFunc(slices.Clone(last.Culprits), func(c pairs.Culprit) bool {
+		return slices.ContainsFunc(r.Findings, func(f drift.Finding) bool {
+			hasRail := func(rail int) bool { return slices.Contains(f.Rails, rail) }
+			return f.Rails != nil && slices.Equal(c.Nodes, []string{f.Node}) && sliceutil.All(c.Rails, hasRail)
+		})
+	})
+	return &rest
+}
+
+// withoutNodesOf returns the hosts in which the soak has flagged no port.
+func withoutNodesOf(r *drift.Report, hosts []string) []string {
+	return slices.DeleteFunc(hosts, func(host string) bool {
+		return slices.ContainsFunc(r.Findings, func(f drift.Finding) bool { return f.Rails != nil && f.Node == host })
+	})
 }
 
 // soakLoad holds each member's time under load, by its ID. Only whole rounds count, without outages (launch.Job.Awake).

@@ -22,6 +22,8 @@ type steadiness struct {
 	path    dataPath // of the pair stage
 	isOpen  bool     // that stage was asked for fewer than laterLongRounds
 	inDoubt bool     // a later test was slow, and fast when it was repeated
+
+	wasSearched bool // searchUnsteadyPorts has repeated the pair stage
 }
 
 // hasRecovered reports whether a block that had missed its limit was clearly faster in a repeat.
@@ -59,6 +61,7 @@ func (a *acceptRun) searchUnsteadyPorts(ctx context.Context, members []cluster.M
 		p.opts.withoutMNNVL = len(a.racksWithPorts(members)) > 0
 	})
 	if report != nil {
+		a.steadiness.wasSearched = true
 		a.input.Pairs = a.input.Pairs.WithFindingsOf(report)
 		a.printNotes(report.SlowTests)
 	}

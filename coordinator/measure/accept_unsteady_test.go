@@ -396,8 +396,8 @@ func TestLongRoundsOfARackUseTheNetwork(t *testing.T) {
 func TestUndisturbedAcceptanceHasNoLongRounds(t *testing.T) {
 	simulate(t, "four nodes", func(t *testing.T) {
 		f := newChangingFabric(t, 4, 1)
-		if got := f.accept(t); !got.OK() || f.Commands[launch.KindStreamStart] != 9 {
-			t.Errorf("%s after %d tests of streams, want three rounds of three", got.Verdict, f.Commands[launch.KindStreamStart])
+		if got := f.accept(t); !got.OK() || f.Commands[launch.KindStreamStart] != 3*3+2*2 {
+			t.Errorf("%s after %d tests of streams, want three rounds of three, and two of two", got.Verdict, f.Commands[launch.KindStreamStart])
 		}
 	})
 }

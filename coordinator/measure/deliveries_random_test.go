@@ -164,8 +164,9 @@ func retestOfUnsteadyPort(a *siteAcceptance) {
 	a.opts.Only, a.opts.Invocation.HasOnly = []string{simcluster.Host(a.AddFault(simcluster.UnsteadyPort).Node)}, true
 }
 
-// healthyMinutes is the modelled time in which release 0.10 accepts eight healthy nodes on a non-blocking fabric, rounded up.
-const healthyMinutes = 4.35
+// healthyMinutes is the modelled time in which release 0.10 accepts eight healthy nodes on a non-blocking fabric, rounded up,
+// plus the 10 s of the last pairs, which it lacked.
+const healthyMinutes = 4.35 + 10.0/60
 
 func deliveryRows() []deliveryRow {
 	mostFail := deliveryGoal{"90 % of the faulty nodes fail", func(n *deliveryTally) bool { return n.faulty.share(accept.Failed) >= 0.9 }}
@@ -177,7 +178,9 @@ func deliveryRows() []deliveryRow {
 		return n.healthy.share(accept.Unverified) <= 0.01
 	}}
 	fewAccepted := deliveryGoal{"at most 10 % are accepted", func(n *deliveryTally) bool { return 10*n.accepted <= len(n.minutes) }}
-	asFast := deliveryGoal{"no slower than release 0.10", func(n *deliveryTally) bool { return stats.Median(n.minutes) <= healthyMinutes }}
+	asFast := deliveryGoal{"no slower than release 0.10 with the last pairs", func(n *deliveryTally) bool {
+		return stats.Median(n.minutes) <= healthyMinutes
+	}}
 
 	all := []simcluster.Fabric{simcluster.NonBlocking, simcluster.Oversubscribed, simcluster.ECMP}
 	nonBlocking, shared := all[:1], all[1:]
@@ -199,7 +202,7 @@ func deliveryRows() []deliveryRow {
 		{"long-rounds", 6, shared, hgx, eight, longRoundsOfARetest, []deliveryGoal{verified}},
 		{"uplink", 36, all, []int{1, simcluster.HGXPorts}, eight, uplinksInLongRounds(65, 150), []deliveryGoal{fewAccepted}},
 		{"burst", 24, all, hgx, eight, (*siteAcceptance).AddBurst, nil},
-	}, fabricRows()...)
+	}, slices.Concat(fabricRows(), lastPairsRows())...)
 }
 
 // play adds the acceptance of one seed to a tally. A site states its oversubscription.

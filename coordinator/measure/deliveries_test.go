@@ -366,7 +366,7 @@ func TestSlowdownsInTheSoak(t *testing.T) {
 				inSoak(badCable, 0.6, i%4, 4+i/4, 150*time.Second)(d)
 			}
 		}),
-		deliveryOf("the uplinks of a rack that is not known", "????????????", []string{"soak uplinks"}, slowUplinks),
+		deliveryOf("the uplinks of a rack that is not known", "????????????", []string{"pairs between those switches"}, slowUplinks),
 		deliveryOf("a GPU and a port", "fpfpp", []string{module, cooling}, hot(2), inSoak(badCable, 0.5, 0, 0, 150*time.Second)),
 		deliveryOf("in a re-test", "--f----", []string{cooling}, hot(2), retestOf(2)),
 		deliveryOf("most nodes, each at another rate", "uffpp", []string{cooling, cooling, cooling},

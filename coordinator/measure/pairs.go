@@ -216,6 +216,12 @@ type pairRun struct {
 	// inspect is called after each test, and may be nil. Its error ends the launch, and the test does not count.
 	inspect func(*bench.Bench, *record.Result) error
 
+	// baseline, if set, limits the test to a few rounds, unless a pair is slower than in it. baselineShared is its shared links.
+	baseline       *pairs.Baseline
+	baselineShared *pairs.Sharing
+	// checkLoad, if set, is called before and after the tests of a launch, to keep its GPUs under load.
+	checkLoad func(context.Context, *bench.Bench) error
+
 	devices       *deviceRun // nil: skip the device tests
 	deviceResults []record.Result
 	pairResults   []record.Result // of the last launch
@@ -240,7 +246,7 @@ func (p *pairRun) measure(ctx context.Context, members []cluster.Member) ([]clus
 	var slowed []string
 	for repeats := 0; ; repeats++ {
 		began := time.Now()
-		members, err = p.launchDroppingFailed(ctx, members, 2, p.req, p.runLaunch)
+		members, err = p.launchDroppingFailed(ctx, members, 2, p.req, p.runUnderLoad)
 		if err != nil || p.report == nil || repeats == maxPairRepeats || time.Until(p.deadline) < time.Since(began) {
 			return members, err
 		}
@@ -258,6 +264,20 @@ const maxProbeTime = time.Hour
 
 // maxPairRepeats bounds how often the pair tests start again because another port has slowed down meanwhile.
 const maxPairRepeats = 3
+
+// runUnderLoad is runLaunch between two calls of checkLoad.
+func (p *pairRun) runUnderLoad(ctx context.Context, b *bench.Bench) error {
+	if p.checkLoad == nil {
+		return p.runLaunch(ctx, b)
+	}
+	if err := p.checkLoad(ctx, b); err != nil {
+		return err
+	}
+	if err := p.runLaunch(ctx, b); err != nil {
+		return err
+	}
+	return p.checkLoad(ctx, b)
+}
 
 // runLaunch runs the device tests if requested, then all rounds, then the suspects again. Whatever was measured is
 // judged, even if the launch fails.
@@ -287,26 +307,9 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		return err
 	}
 	tester.MatchLimits(p.limits)
-	fmt.Fprintf(p.Errs, "pairs of %s: %s; %s\n",
-		textfmt.Count(len(nodes), "node"), textfmt.Count(len(schedule), "round"), tester)
-	p.interfaces = b.InterfaceLines()
-	for _, line := range p.interfaces {
-		fmt.Fprintln(p.Errs, line)
-	}
-	p.announceTurns(tester, schedule)
-	p.caveats = slices.Clone(tester.Warnings)
 	leaf, note := p.opts.Leaves.For(p.named(hosts))
-	if note != "" {
-		p.caveats = append(p.caveats, note)
-	}
-	if shortage := b.PortShortage(); shortage != "" {
-		p.caveats = append(p.caveats, "not all ports are tested: "+shortage)
-	}
-	if note := b.SlowerInterface(); note != "" {
-		p.caveats = append(p.caveats, note)
-	}
-	for _, text := range p.caveats {
-		fmt.Fprintln(p.Errs, "busbw: warning:", text)
+	if p.baseline == nil {
+		p.announce(b, tester, schedule, note)
 	}
 	bar := newStatus(p.Errs, "pairs")
 	defer bar.Clear()
@@ -331,7 +334,18 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	if !p.isStrict {
 		test.ProbeTime, test.FreeTurns = maxProbeTime, true
 	}
-	all, err := test.Measure(ctx)
+	var all []record.Result
+	if p.baseline != nil {
+		var keptUp bool
+		if all, keptUp, err = test.Recheck(ctx, p.baseline, p.baselineShared); err != nil || keptUp {
+			return err
+		}
+		bar.Clear()
+		fmt.Fprintln(p.Errs, "pairs: some are slower than in the pair stage, so all rounds are repeated")
+		p.baseline = nil
+	}
+	measured, err := test.Measure(ctx)
+	all = append(all, measured...)
 	if err != nil && !errors.Is(err, bench.ErrBudget) {
 		return errors.Join(err, p.judgePartial(all, test.Leaf))
 	}
@@ -347,6 +361,29 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		p.report.Notes = append(p.report.Notes, err.Error())
 	}
 	return rerr
+}
+
+// announce prints what a launch will test, and keeps what it leaves out. leafNote may be "".
+func (p *pairRun) announce(b *bench.Bench, tester *bench.PairTester, schedule [][][2]int, leafNote string) {
+	fmt.Fprintf(p.Errs, "pairs of %s: %s; %s\n", textfmt.Count(len(b.Nodes), "node"), textfmt.Count(len(schedule), "round"), tester)
+	p.interfaces = b.InterfaceLines()
+	for _, line := range p.interfaces {
+		fmt.Fprintln(p.Errs, line)
+	}
+	p.announceTurns(tester, schedule)
+	p.caveats = slices.Clone(tester.Warnings)
+	if leafNote != "" {
+		p.caveats = append(p.caveats, leafNote)
+	}
+	if shortage := b.PortShortage(); shortage != "" {
+		p.caveats = append(p.caveats, "not all ports are tested: "+shortage)
+	}
+	if note := b.SlowerInterface(); note != "" {
+		p.caveats = append(p.caveats, note)
+	}
+	for _, text := range p.caveats {
+		fmt.Fprintln(p.Errs, "busbw: warning:", text)
+	}
 }
 
 // describeLongTest says why a test takes long, or returns "" for a usual one.
