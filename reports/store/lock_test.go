@@ -33,7 +33,8 @@ func TestRunningFileIsLeftAlone(t *testing.T) {
 		_, appendErr := Append(name)
 		_, _, continueErr := Continue(name, func([]record.Result) error { return nil })
 		_, _, archiveErr := Archive(dir, file)
-		for i, err := range []error{createErr, appendErr, continueErr, archiveErr, atomicfile.Replace(name, resultsKind(), atomicfile.Text("x"))} {
+		replaceErr := atomicfile.Replace(name, resultsKind(), atomicfile.Text("x"))
+		for i, err := range []error{createErr, appendErr, continueErr, archiveErr, replaceErr} {
 			if !errors.Is(err, ErrLocked) {
 				t.Errorf("%s: call %d: %v", file, i, err)
 			}
