@@ -23,17 +23,20 @@ func TestPairsOnBusyCPUsCannotTell(t *testing.T) {
 		f.PairTests, f.Output = defaultPairTests(), filepath.Join(t.TempDir(), "pairs.jsonl")
 		f.MinGBps, f.MinBothGBps, f.LongRounds = 47, 47, 6
 		live := simulatedPage(t, func(t *testing.T, screen *strings.Builder) error {
-			return f.run(t.Context(), screen, simulatedSetup(c))
+			if status := statusOf(f.run(t.Context(), screen, simulatedSetup(c))); status != exitFail {
+				t.Errorf("%s: status %d, want 1", name, status)
+			}
+			return nil
 		})
 		stored, errs, code := clitest.Run(t, "pairs", "--from", f.Output)
 		for _, screen := range []string{live, stored} {
-			if code != 0 || !strings.Contains(screen, "UNKNOWN") || !strings.Contains(screen, c.Workers()[1].Host+" were too busy") {
-				t.Errorf("%s: status %d, want 0, no verdict and the busy node\n%s%s", name, code, screen, errs)
+			if code != exitFail || !strings.Contains(screen, "UNKNOWN") || !strings.Contains(screen, c.Workers()[1].Host+" were too busy") {
+				t.Errorf("%s: status %d, want 1, no verdict and the busy node\n%s%s", name, code, screen, errs)
 			}
 		}
-		for _, command := range []string{"report", "pairs --format json --from", "pairs --format html --from"} {
-			if out, errs, code := clitest.Run(t, append(strings.Fields(command), f.Output)...); code != 0 {
-				t.Errorf("%s: %s: status %d, want 0\n%s%s", name, command, code, out, errs)
+		for command, want := range map[string]int{"report": exitOK, "pairs --format json --from": exitFail, "pairs --format html --from": exitFail} {
+			if out, errs, code := clitest.Run(t, append(strings.Fields(command), f.Output)...); code != want {
+				t.Errorf("%s: %s: status %d, want %d\n%s%s", name, command, code, want, out, errs)
 			}
 		}
 	}

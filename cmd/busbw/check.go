@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -166,29 +167,30 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if record.Worst(found) == record.Fail {
 		return errFound
 	}
-	return f.whyNotJudged(found)
+	if why := f.whyNotJudged(found); why != "" {
+		return fmt.Errorf("%w: %s", errNoVerdict, textfmt.SanitizeText(textfmt.OneLine(why)))
+	}
+	return nil
 }
 
-// whyNotJudged returns an error if no check has failed, but a node is unverified or a check could not tell. What needs root does
-// not count, because most users never have it.
-func (f *checkFlags) whyNotJudged(found []record.Finding) error {
+var errNoVerdict = errors.New("no verdict")
+
+// whyNotJudged returns why a node is unverified or the verdict is unknown, or "". What needs root does not count, because most
+// users never have it.
+func (f *checkFlags) whyNotJudged(found []record.Finding) string {
 	readable := slices.DeleteFunc(slices.Clone(found), conclusion.NeedsRoot)
-	if len(readable) == 0 && len(found) > 0 {
-		return errors.New("nothing could be judged without root")
-	}
 	for _, s := range f.statuses(readable) {
 		if s.Status != accept.Passed {
-			return errors.New(textfmt.SanitizeText(textfmt.Words(s.Node, "could not be verified: "+s.Reason)))
+			return cmp.Or(s.Node, "the node") + " is unverified: " + s.Reason
 		}
 	}
 	if record.Worst(readable) != record.Unknown {
-		return nil
+		return ""
 	}
 	if i := slices.IndexFunc(readable, func(x record.Finding) bool { return x.Verdict == record.Unknown }); i >= 0 {
-		x := &readable[i]
-		return errors.New(textfmt.SanitizeText(textfmt.OneLine("could not judge " + textfmt.Words(x.Node, x.Subject) + ": " + x.Got)))
+		return textfmt.Words(readable[i].Node, readable[i].Subject) + ": " + readable[i].Got
 	}
-	return errors.New("nothing could be judged")
+	return "nothing could be checked"
 }
 
 // checkLocal checks this node, or a copy or recording of another.

@@ -32,10 +32,13 @@ func runCheck(t *testing.T, files map[string]string, flags ...string) (out, errs
 	cmd.SetOut(&stdout)
 	cmd.SetErr(&stderr)
 	err := cmd.Execute()
-	if err != nil && !errors.Is(err, errFound) {
+	if err != nil && !errors.Is(err, errFound) && !errors.Is(err, errNoVerdict) {
 		t.Fatalf("%v: %v", files, err)
 	}
-	return stdout.String(), stderr.String(), err != nil
+	if strings.Contains("\n"+stdout.String(), "\nunverified ") && err == nil {
+		t.Errorf("%v: exit status 0 with an unverified node:\n%s", files, &stdout)
+	}
+	return stdout.String(), stderr.String(), errors.Is(err, errFound)
 }
 
 // statusesOf returns "STATUS NAME" for each node, in order of the names.

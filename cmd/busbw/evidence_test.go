@@ -151,7 +151,7 @@ func healthyInputs() []healthyInput {
 				"small sizes":   replaceFile("other", nodeLog("b", 8, -4), "MiB")}},
 		{"log with less memory", writeReducedLog, []string{"import in" + byProfile},
 			map[string]loss{"a size is dropped": dropLines("^17179869184 ", "rows missing")}},
-		{"acceptance", storedBy(simulateAcceptance), []string{"report in/results.jsonl.zst", "report in"},
+		{"acceptance", storedBy(simulateAcceptanceWithMin), []string{"report in/results.jsonl.zst", "report in"},
 			map[string]loss{"no verdict": removeFile("in/report.json", "report.json")}},
 		{"gate", writeLaunches, []string{"compare other in --fail-if slower=5%"},
 			map[string]loss{"cut": cutRecords("incomplete"),
@@ -226,8 +226,17 @@ func simulateWatch(t *testing.T, c *simcluster.Cluster, path string) (string, er
 }
 
 func simulateAcceptance(t *testing.T, c *simcluster.Cluster, path string) (string, error) {
+	return simulateAcceptanceAt(t, c, path, 0)
+}
+
+func simulateAcceptanceWithMin(t *testing.T, c *simcluster.Cluster, path string) (string, error) {
+	return simulateAcceptanceAt(t, c, path, 10)
+}
+
+func simulateAcceptanceAt(t *testing.T, c *simcluster.Cluster, path string, minGBps float64) (string, error) {
 	f := &acceptFlags{format: fmtutil.TableFormat}
 	f.AcceptOptions = measure.AcceptOptions{PairTests: defaultPairTests(), Out: path, GPUBytes: measure.GPUCollectiveBytes}
+	f.MinGBps = minGBps
 	return onClock(t, func(ctx context.Context, out io.Writer) error { return f.run(ctx, out, simulatedSetup(c)) })
 }
 
@@ -566,17 +575,18 @@ func TestLiveCommandsNameTheirGaps(t *testing.T) {
 		live, stored int
 		gap          string // "" for none
 	}{
-		"run over TCP":            {simulateRun("--scope cross --sizes 1M"), losesRDMA(0), "report", exitOK, exitOK, "RDMA ports"},
-		"run without a scope":     {simulateRun("--scope intra,cross --sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, "scope cross"},
-		"run without a bandwidth": {simulateRun("--scope cross --sizes 1M --min 1"), oneNode, "report", exitFail, exitFail, "--min 1"},
-		"run of default scopes":   {simulateRun("--sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, ""},
-		"soak with --min":         {simulateRun("--scope intra --sizes 4M --soak 3m --min 100"), nil, "report", exitOK, exitOK, ""},
-		"pairs by a profile":      {simulateH100Pairs, nil, "pairs --from", exitOK, exitOK, ""},
-		"pairs over TCP":          {simulatePairs(""), losesRDMA(0), "pairs --from", exitOK, exitOK, "RDMA ports"},
-		"watch falls back":        {simulateWatch, losesRDMA(20), "watch --from", exitFound, exitFound, "gpu001.*no port can be used"},
-		"accept over TCP":         {simulateAcceptance, hasNoGPUsOrRDMA, "report", exitFound, exitFound, "none of 5 nodes"},
-		"accept by NCCL alone":    {simulateAcceptance, losesRDMA(0), "report", exitOK, exitOK, "not judged.*over TCP"},
-		"watch of a busy node":    {simulateWatch, hasBusyNode, "watch --from", exitOK, exitOK, "gpu001"},
+		"run over TCP":             {simulateRun("--scope cross --sizes 1M"), losesRDMA(0), "report", exitOK, exitOK, "RDMA ports"},
+		"run without a scope":      {simulateRun("--scope intra,cross --sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, "scope cross"},
+		"run without a bandwidth":  {simulateRun("--scope cross --sizes 1M --min 1"), oneNode, "report", exitFail, exitFail, "--min 1"},
+		"run of default scopes":    {simulateRun("--sizes 1M --min 1"), oneNode, "report", exitOK, exitOK, ""},
+		"soak with --min":          {simulateRun("--scope intra --sizes 4M --soak 3m --min 100"), nil, "report", exitOK, exitOK, ""},
+		"pairs by a profile":       {simulateH100Pairs, nil, "pairs --from", exitOK, exitOK, ""},
+		"pairs over TCP":           {simulatePairs(""), losesRDMA(0), "pairs --from", exitFail, exitFail, "RDMA ports"},
+		"watch falls back":         {simulateWatch, losesRDMA(20), "watch --from", exitFound, exitFound, "gpu001.*no port can be used"},
+		"accept over TCP":          {simulateAcceptance, hasNoGPUsOrRDMA, "report", exitFound, exitFound, "none of 5 nodes"},
+		"accept by NCCL alone":     {simulateAcceptance, losesRDMA(0), "report", exitFound, exitFound, "add --min"},
+		"accept by NCCL and --min": {simulateAcceptanceWithMin, losesRDMA(0), "report", exitOK, exitOK, "not judged.*over TCP"},
+		"watch of a busy node":     {simulateWatch, hasBusyNode, "watch --from", exitOK, exitOK, "gpu001"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

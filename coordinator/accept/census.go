@@ -153,7 +153,7 @@ func (in *Input) fits() map[string]fit {
 	}
 	for _, t := range in.Topologies {
 		switch {
-		case in.Profile != nil && !in.Profile.IsFor(t):
+		case in.Profile != nil && (!in.Profile.IsFor(t) || in.Profile.MayBeSmaller(t)):
 			out[t.Node] = otherType
 		case in.HostMemory:
 		case hasNVIDIA(t) && !copied[t.Node], len(t.GPUs) == 0 && in.Profile != nil && in.Profile.GPUs != nil:

@@ -187,6 +187,7 @@ func (in *Input) judge() *Report {
 	r.setPartnersAside(in.Partners)
 	in.decide(r, faults)
 	r.Causes = in.causes(faults)
+	in.stateRatioInRetests(r)
 	r.markExplained(faults)
 	r.Details = in.details(r)
 	in.addUnexamined(r)

@@ -2,6 +2,8 @@ package accept
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 
 	"busbw/collectives"
 )
@@ -37,6 +39,19 @@ func (in *Input) fabric() fabric {
 		}
 	}
 	return f
+}
+
+// stateRatioInRetests adds the measured oversubscription to the suggested commands, if a fix proposes to state it, and that would
+// settle the verdict. Without the flag, a fabric that is built that way would never pass.
+func (in *Input) stateRatioInRetests(r *Report) {
+	if in.Pairs == nil || in.Pairs.Sharing == nil || in.Pairs.Sharing.Expected > 0 || in.Pairs.HasSlowLinks() {
+		return
+	}
+	s := in.Pairs.Sharing
+	isOfUplinks := func(c Cause) bool { return c.root.collective != nil && c.root.collective.cause == sharedUplinks }
+	if slices.ContainsFunc(r.Causes, isOfUplinks) || r.OK() && len(s.Groups) > 0 {
+		in.Invocation = in.withFlag(fmt.Sprintf("--max-oversubscription %g", s.RoundedRatio()))
+	}
 }
 
 // slowdown returns the factor by which the uplinks slow an operation on nodes in rank order, at least 1. Other blocks run

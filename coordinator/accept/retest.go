@@ -45,10 +45,13 @@ func (v Invocation) WithProfileFile(path string) Invocation {
 }
 
 // OnNCCL returns the invocation whose acceptances measure only with NCCL.
-func (v Invocation) OnNCCL() Invocation {
+func (v Invocation) OnNCCL() Invocation { return v.withFlag("--engine " + record.NCCLEngine) }
+
+// withFlag returns the invocation whose acceptances have one more flag.
+func (v Invocation) withFlag(flag string) Invocation {
 	flags := map[string]string{}
 	maps.Copy(flags, v.Flags)
-	flags[record.AcceptVerb] = strings.TrimSpace(flags[record.AcceptVerb] + " --engine " + record.NCCLEngine)
+	flags[record.AcceptVerb] = strings.TrimSpace(flags[record.AcceptVerb] + " " + flag)
 	v.Flags = flags
 	return v
 }

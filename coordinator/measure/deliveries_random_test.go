@@ -202,7 +202,7 @@ func deliveryRows() []deliveryRow {
 		{"long-rounds", 6, shared, hgx, eight, longRoundsOfARetest, []deliveryGoal{verified}},
 		{"uplink", 36, all, []int{1, simcluster.HGXPorts}, eight, uplinksInLongRounds(65, 150), []deliveryGoal{fewAccepted}},
 		{"burst", 24, all, hgx, eight, (*siteAcceptance).AddBurst, nil},
-	}, slices.Concat(fabricRows(), lastPairsRows())...)
+	}, slices.Concat(fabricRows(), referenceRows(), lastPairsRows())...)
 }
 
 // play adds the acceptance of one seed to a tally. A site states its oversubscription.

@@ -205,13 +205,10 @@ func (p *Profile) checkNVLinks(x record.GPU, add func(subject string, v record.V
 }
 
 // IsFor reports whether a node may be of the profile's type. It is not if it has other GPUs, or a full set of working ports
-// of which none is of the profile's kind. If nobody has stated the hardware, neither is a node that may be built smaller.
+// of which none is of the profile's kind.
 func (p *Profile) IsFor(t record.Topology) bool {
 	if _, fits := p.Hardware(t); !fits {
 		return slices.Contains(p.found.emptied, t.Node)
-	}
-	if p.AsFound && p.mayBeSmaller(t) {
-		return false
 	}
 	if p.NICs == nil || p.NICs.Count == 0 {
 		return true
@@ -231,10 +228,10 @@ func (p *Profile) IsFor(t record.Topology) bool {
 	return others < p.NICs.Count
 }
 
-// mayBeSmaller reports whether a node has so few of the profile's GPUs or NICs that it may be built that way. Servers come with all
-// or half of a board's devices. A NIC whose port is down is there.
-func (p *Profile) mayBeSmaller(t record.Topology) bool {
-	if len(t.Hidden) > 0 {
+// MayBeSmaller reports whether nobody has stated the hardware, and a node has so few GPUs or NICs that it may be built that way.
+// Servers come with all or half of a board's devices. A NIC whose port is down is there.
+func (p *Profile) MayBeSmaller(t record.Topology) bool {
+	if !p.AsFound || len(t.Hidden) > 0 {
 		return false
 	}
 	if g, n := p.GPUs, len(t.GPUs); g != nil && n > 0 && 2*n <= g.Count {
