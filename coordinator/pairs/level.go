@@ -15,6 +15,8 @@ type Limits struct {
 	BothGBps float64 // per direction while both run; 0 if unknown
 	Source   string  // where the limits come from
 	OfPort   bool    // GBps is a share of one port's rate, so rails that use a port at the same time divide it
+	// OfSmallBoard means that GBps is for a board without NVSwitch, which only the values themselves suggest.
+	OfSmallBoard bool
 	// OfMedians means that the limits were learned from the median time of a message.
 	OfMedians bool
 	// QueuePairs is the number per connection with which the source measured; 0 if it states none.

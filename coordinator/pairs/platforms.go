@@ -71,7 +71,7 @@ func (p *Platform) limit(t *Table) Limits {
 	source := p.source + " for " + p.Name
 	if len(t.Nodes) <= 4 && !slices.ContainsFunc(t.Bandwidth, func(s Sample) bool { return s.Value > maxFourGPUShare*p.minGBps }) {
 		third := p.minGBps / 3
-		return Limits{GBps: third, BothGBps: third, Source: "assuming 4 GPUs without NVSwitch: a third of " + source}
+		return Limits{GBps: third, BothGBps: third, OfSmallBoard: true, Source: "assuming 4 GPUs without NVSwitch: a third of " + source}
 	}
 	return Limits{GBps: p.minGBps, BothGBps: p.minGBps, Source: source}
 }

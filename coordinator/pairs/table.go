@@ -55,6 +55,7 @@ type Table struct {
 	OneMachine bool
 	GPUs       bool      // the nodes are GPUs of one machine
 	Host       bool      // node 0 is host memory, and each GPU was measured only with it
+	Unitless   bool      // the input states no unit, so the values show only how nodes compare
 	Undirected bool      // each pair has one value without a direction, to which either limit applies
 	Title      string    // set if an input has several tables
 	Limit      Limits    // default limits for a matrix of GPUs; see GPULimit

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
@@ -84,15 +85,19 @@ func loadText(t *testing.T, text string) imports.Loaded {
 func expectStatus(t *testing.T, what, text string, p *profile.Profile, want int) {
 	t.Helper()
 	loaded := loadText(t, text)
-	c, got := OfFiles([]string{"log"}, &loaded, p).Conclusion, passes
-	if c.Failed() {
-		got = fails
-	} else if c.Incomplete {
-		got = cannotTell
+	if c := OfFiles([]string{"log"}, &loaded, p).Conclusion; exitStatusOf(&c) != want {
+		t.Errorf("%s: status %d, expected %d: %q", what, exitStatusOf(&c), want, c.Rows())
 	}
-	if got != want {
-		t.Errorf("%s: status %d, expected %d: %q", what, got, want, c.Rows())
+}
+
+func exitStatusOf(c *conclusion.Conclusion) int {
+	switch {
+	case c.Failed():
+		return fails
+	case c.Incomplete:
+		return cannotTell
 	}
+	return passes
 }
 
 // Each excuse stands beside the fault that it could hide.

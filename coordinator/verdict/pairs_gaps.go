@@ -35,6 +35,11 @@ func (f *PairJudge) gapsOf(e *PairTable, open []record.Finding) (g pairGaps) {
 		paths.RDMA = ""
 	}
 	switch hasMinimum := f.MinGBps > 0 || f.MinBothGBps > 0; {
+	case e.Table.Unitless && (hasMinimum || e.Table.Limit.GBps > 0):
+		g.doubt, g.next = "the table has no unit, and its limit is in GB/s", "add the unit to the header, or as a first line such as # Gb/s"
+	case e.Table.Limit.OfSmallBoard && !hasMinimum:
+		g.doubt = "this rate is normal only on a board of four GPUs, and the table does not show the board"
+		g.next = fmt.Sprintf("if the board has four GPUs, add --min %.0f; otherwise, check NVLink: busbw check", e.Table.Limit.GBps)
 	case paths.RDMA != "":
 		g.path, g.doubt = conclusion.OverTCP, "TCP does not test the RDMA ports"
 		g.next = "busbw check  # on a node: why RDMA was not used; on EFA, measure with --engine nccl"

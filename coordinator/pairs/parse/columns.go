@@ -321,6 +321,7 @@ func (p *parser) cellBandwidth(text, unit string) (float64, bool) {
 	bare := strings.TrimSpace(text)
 	if v, ok := p.form.Number(bare); ok && unit != "" {
 		if f, known := unitOf("x " + unit); known || timeColumn.MatchString(unit) {
+			p.hasUnit = p.hasUnit || known
 			return v * f, known && v >= 0
 		}
 	}

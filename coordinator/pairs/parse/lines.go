@@ -166,7 +166,7 @@ func (p *parser) takeTitle(text string) {
 	f, ok := unitOf(text)
 	switch {
 	case ok:
-		p.unit, p.inLatencies = f, false
+		p.unit, p.hasUnit, p.inLatencies = f, true, false
 	case timeWord.MatchString(text):
 		if !p.inLatencies && len(p.notes) < 20 {
 			p.notes = append(p.notes, fmt.Sprintf("skipped %.60q: it has latencies, and pairs are judged by bandwidth", text))
@@ -203,9 +203,11 @@ func endsWithFailure(words []string) bool {
 // benchmark row there.
 func (p *parser) lineBandwidth(words, rest []string) (float64, bool) {
 	if v, _, ok := parseNCCLRow(rest); ok {
+		p.hasUnit = true
 		return v, true
 	}
 	if v, ok := parsePerftestRow(rest); ok {
+		p.hasUnit = true
 		return v, true
 	}
 	if bus := afterLabel(words, "busbw"); bus != nil && afterLabel(words, "algbw") != nil {

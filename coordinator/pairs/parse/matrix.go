@@ -26,7 +26,7 @@ const notAvailable = "#N/A"
 // GPU matrix becomes a table of its own.
 func (p *parser) parseMatrix(t *textio.Table) error {
 	if f, ok := unitOf("x " + t.Columns[0]); ok { // the corner cell
-		p.unit = f
+		p.unit, p.hasUnit = f, true
 	}
 	if date, _ := textio.CutDate(t.Columns[0]); date != "" && len(t.Rows) > 0 && !p.gpus {
 		p.table("").addDate(t.Rows[0].Line-1, date)

@@ -86,6 +86,7 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 		if err := r.parseBlock(&tables[i]); err != nil {
 			return nil, r.notes, err
 		}
+		r.markUnitless()
 	}
 	var out []*pairs.Table
 	for _, d := range r.tables {
@@ -163,6 +164,7 @@ type parser struct {
 	form         textio.Form
 	tables       []*draft
 	unit         float64 // factor to GB/s for values without a unit
+	hasUnit      bool    // the text has stated a unit so far, or has rows of a benchmark whose unit is known
 	rail         int
 	inLatencies  bool // the current section has latencies
 	gpus         bool // the text is from a program that tests the GPUs of one node
@@ -194,6 +196,16 @@ func (p *parser) table(title string) *draft {
 	d := &draft{Table: &pairs.Table{Rails: 1, Title: title, Saved: true}, index: map[string]int{}}
 	p.tables = append(p.tables, d)
 	return d
+}
+
+// markUnitless marks the tables that have a value before the text states any unit. The programs that test GPUs print GB/s.
+func (p *parser) markUnitless() {
+	if p.hasUnit || p.gpus {
+		return
+	}
+	for _, d := range p.tables {
+		d.Unitless = d.Unitless || slices.ContainsFunc(d.Bandwidth, func(s pairs.Sample) bool { return s.Value > pairs.FailedGBps })
+	}
 }
 
 // parseBlock parses the lines above a table, and then the table.

@@ -11,17 +11,20 @@ import (
 // Every value is parsed by textio.Form.Number, after its unit has been cut off.
 
 // parseGBps parses a cell that holds a number with an optional unit, and returns GB/s.
-func (p *parser) parseGBps(cell string) (float64, bool) { return parseRate(p.form, cell, p.unit) }
+func (p *parser) parseGBps(cell string) (float64, bool) { return p.parseRate(p.form, cell, p.unit) }
 
 // wordGBps is parseGBps for an element of words.
-func (p *parser) wordGBps(word string) (float64, bool) { return parseRate(textio.Form{}, word, p.unit) }
+func (p *parser) wordGBps(word string) (float64, bool) {
+	return p.parseRate(textio.Form{}, word, p.unit)
+}
 
 // parseRate returns the GB/s of a value. factor converts a value without a unit.
-func parseRate(form textio.Form, value string, factor float64) (gbps float64, ok bool) {
+func (p *parser) parseRate(form textio.Form, value string, factor float64) (gbps float64, ok bool) {
 	number, unit := textio.CutRate(value)
 	v, ok := form.Number(number)
 	if ok && unit != "" {
 		factor, ok = unitOf(unit)
+		p.hasUnit = p.hasUnit || ok
 	}
 	return v * factor, ok
 }
@@ -56,7 +59,7 @@ func (p *parser) pickBandwidth(words []string) (gbps float64, at int) {
 			continue
 		}
 		factor, hasUnit := p.unitAt(words, i)
-		v, ok := parseRate(textio.Form{}, w, factor)
+		v, ok := p.parseRate(textio.Form{}, w, factor)
 		k := 1 + stats.Bit(strings.Contains(w, "."))
 		if hasUnit {
 			k = 3
@@ -75,6 +78,7 @@ func (p *parser) unitAt(words []string, i int) (factor float64, stated bool) {
 		unit = words[i+1]
 	}
 	if factor, ok := unitOf(unit); ok {
+		p.hasUnit = true
 		return factor, true
 	}
 	return p.unit, false
@@ -101,7 +105,7 @@ func (p *parser) ambiguousNumber(line string, rest []string, gbps float64) strin
 			joined := rest[left] + gap + rest[left+1]
 			written := strings.Contains(line, rest[left][len(rest[left])-1:]+gap+rest[left+1][:1])
 			for _, form := range []textio.Form{{}, {Comma: true}} {
-				if v, ok := parseRate(form, joined, factor); ok && written && v <= maxPlausibleGBps {
+				if v, ok := p.parseRate(form, joined, factor); ok && written && v <= maxPlausibleGBps {
 					return joined
 				}
 			}

@@ -76,6 +76,7 @@ func (p *parser) columnUnit(t *textio.Table, column int) float64 {
 		name += " " + t.Units[column]
 	}
 	if f, ok := unitOf("x " + name); ok {
+		p.hasUnit = true
 		return f
 	}
 	return p.unit
