@@ -271,7 +271,7 @@ func writeMatrices(t *testing.T, dir string) {
 }
 
 func writePairTables(t *testing.T, dir string) {
-	var oneWay, bothWays string
+	oneWay, bothWays := "# GB/s\n", "# GB/s\n"
 	for a := range evidenceNodes {
 		for b := range a {
 			oneWay += fmt.Sprintf("n%d -> n%d 48\nn%[2]d -> n%[1]d 48\n", a, b)

@@ -9,12 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/collectives"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/render"
+	"busbw/reports/sliceutil"
 )
 
 // The exit statuses of a conclusion.
@@ -209,4 +211,20 @@ func TestTheTextOfABadRunNeverPasses(t *testing.T) {
 	}
 	expectStatus(t, "release 0.13", whole+"# error: FAILED 16 B ring: launch 0: timeout\n", nil, fails)
 	expectStatus(t, "NCCL's last warning", whole+"# error: an earlier call was retried\n", nil, passes)
+}
+
+func TestAnAcceptanceNeedsNoLimitForNVLSIfThatIsOff(t *testing.T) {
+	h100, err := profile.Builtin("hgx-h100-ndr")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for setting, want := range map[string]record.Verdict{"": record.Fail, "NCCL_NVLS_ENABLE=0": record.NA, "NCCL_ALGO=Ring": record.NA} {
+		results := loadText(t, h100Log(360, 16<<30, func(l *gateLog) { l.setting = setting })).Results
+		a := profile.Acceptance{Profile: h100.For(profile.FoundInResults(results)), Nodes: []string{"n0"}, Results: results,
+			Slowdown: func(collectives.Op, []string) float64 { return 1 }}
+		ofNVLS := sliceutil.Filter(a.Findings(), func(f record.Finding) bool { return strings.HasPrefix(f.Want, "at least 460 ") })
+		if len(ofNVLS) != 1 || ofNVLS[0].Verdict != want {
+			t.Errorf("%q: %+v, expected %s", setting, ofNVLS, want)
+		}
+	}
 }
