@@ -19,6 +19,7 @@ import (
 	"busbw/coordinator/verdict"
 	"busbw/rdma"
 	"busbw/reports/conclusion"
+	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
@@ -176,9 +177,13 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 var errNoVerdict = errors.New("no verdict")
 
 // whyNotJudged returns why a node is unverified or the verdict is unknown, or "". What needs root does not count, because most
-// users never have it.
+// users never have it. Nor does the table of a benchmark, which is no check.
 func (f *checkFlags) whyNotJudged(found []record.Finding) string {
-	readable := slices.DeleteFunc(slices.Clone(found), conclusion.NeedsRoot)
+	readable := slices.DeleteFunc(slices.Clone(found), func(x record.Finding) bool {
+		// Saved output and copies of a node lack the state NeedsRoot.
+		needsRoot := conclusion.NeedsRoot(x) || x.ID == findingid.PCIeACS || x.ID == findingid.PCIeTransfers || x.ID == findingid.GPUXid
+		return x.Verdict == record.Unknown && (needsRoot || x.ID == findingid.Benchmark)
+	})
 	for _, s := range f.statuses(readable) {
 		if s.Status != accept.Passed {
 			return cmp.Or(s.Node, "the node") + " is unverified: " + s.Reason

@@ -52,3 +52,27 @@ func TestEachDoubtWithholdsAPass(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckExitsWithZeroOnlyIfItJudged(t *testing.T) {
+	const denied = "17:00.0 PCI bridge: Broadcom / LSI PEX890xx PCIe Gen 5 Switch (rev b0)\n\tCapabilities: <access denied>\n"
+	for name, c := range map[string]struct {
+		text string
+		want int
+	}{
+		"a healthy port":          {savedPort, exitOK},
+		"lspci ran without root":  {savedPort + denied, exitOK},
+		"nothing else is there":   {denied, exitFail},
+		"the job did not connect": {jobLines("1I NCCL version 2.27.5"), exitFail},
+		"a fault":                 {savedPort + savedXid, exitFound},
+	} {
+		cmd := checkCommand()
+		cmd.SetArgs([]string{"--from", "-"})
+		var out strings.Builder
+		cmd.SetIn(strings.NewReader(c.text))
+		cmd.SetOut(&out)
+		cmd.SetErr(&out)
+		if got := statusOf(cmd.Execute()); got != c.want {
+			t.Errorf("%s: status %d, expected %d\n%s", name, got, c.want, &out)
+		}
+	}
+}

@@ -1,7 +1,6 @@
 package measure
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,16 +65,9 @@ func (a *acceptRun) hostsWithPorts() map[string]bool {
 
 // noteSocketsSetting records the setting with which all nodes of a result ask for sockets, if there is one.
 func (a *acceptRun) noteSocketsSetting(r *record.Result) {
-	value := func(name string) string {
-		isOnAll := func(s record.NodeSetting) bool { return s.Name == name && s.Nodes == nil && !s.Unused }
-		if i := slices.IndexFunc(r.Defaults, isOnAll); i >= 0 { // Config lacks those of nccl.conf
-			return cmp.Or(r.Config[name], r.Defaults[i].Value)
-		}
-		return r.Config[name]
-	}
-	if disable := value(ncclenv.IBDisableName); ncclenv.DisablesRDMA(disable) {
+	if disable := r.Setting(ncclenv.IBDisableName); ncclenv.DisablesRDMA(disable) {
 		a.socketsSetting = ncclenv.IBDisableName + "=" + disable
-	} else if strings.EqualFold(value(networkVariable), socketNetwork) {
+	} else if strings.EqualFold(r.Setting(networkVariable), socketNetwork) {
 		a.socketsSetting = networkVariable + "=" + socketNetwork
 	}
 }

@@ -14,10 +14,10 @@ import (
 
 // excludesNVLS reports whether the settings, the type or the reduction of a run keep NCCL from using NVLink SHARP.
 func excludesNVLS(r *record.Result) bool {
-	algorithms := strings.ToLower(r.Config["NCCL_ALGO"])
+	algorithms := strings.ToLower(r.Setting("NCCL_ALGO"))
 	excluding := strings.Contains(algorithms, "^")
 	notAllowed := algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
-	return r.Config["NCCL_NVLS_ENABLE"] == "0" || notAllowed || !switchCanReduce(r)
+	return r.Setting("NCCL_NVLS_ENABLE") == "0" || notAllowed || !switchCanReduce(r)
 }
 
 // cannotUseNVLS is excludesNVLS, or an NCCL before 2.17, which added NVLS.

@@ -67,3 +67,11 @@ func TestKnownUseOfNVLS(t *testing.T) {
 		}
 	}
 }
+
+func TestNVLSIsOffOnlyIfNCCLConfOfAllNodesSaysSo(t *testing.T) {
+	off := record.NodeSetting{Name: "NCCL_NVLS_ENABLE", Value: "0", From: "/etc/nccl.conf"}
+	onOne := off
+	onOne.Nodes = []int{1}
+	expectThat(t, "all nodes, and one", "true false",
+		excludesNVLS(&record.Result{Defaults: record.NodeSettings{off}}), excludesNVLS(&record.Result{Defaults: record.NodeSettings{onOne}}))
+}

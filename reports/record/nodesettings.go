@@ -28,6 +28,17 @@ type NodeSetting struct {
 // NodeSettings has one entry for each value of each variable, sorted by name and then by falling number of nodes.
 type NodeSettings []NodeSetting
 
+// Setting returns the value of a variable on all nodes of a result, or "". Unlike Config, it includes those of nccl.conf.
+func (r *Result) Setting(name string) string {
+	value := r.Config[name]
+	for _, s := range r.Defaults {
+		if value == "" && s.Name == name && s.Nodes == nil && !s.Unused {
+			value = s.Value
+		}
+	}
+	return value
+}
+
 // MaxNodeValues is the number of values that are kept of one variable. One more entry, whose Value is DiffersByNode,
 // stands for the others.
 const MaxNodeValues = 4

@@ -18,9 +18,9 @@ if [ $code = 3 ] && [ "$status" = failed ]; then
   scontrol update "NodeName=$node" State=DRAIN "Reason=busbw: $why"
 elif [ $code = 3 ]; then
   echo "busbw-health: $node is not drained, since this failure may not be its own: $why" >&2
-elif [ $code != 0 ]; then
-  echo "busbw-health: $node could not be checked: exit status $code" >&2
 elif [ "$status" = unverified ]; then
   echo "busbw-health: $node is not drained, but could not be verified: $why" >&2
+elif [ $code != 0 ]; then
+  echo "busbw-health: $node could not be checked: exit status $code" >&2
 fi
 exit 0 # slurmd does not register while its health check fails; the node is drained already
