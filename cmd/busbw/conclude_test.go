@@ -269,7 +269,7 @@ func pairTable() string {
 			if i == 4 && j == 1 {
 				rate = 24
 			}
-			fmt.Fprintf(&b, "n%d n%d %d\n", j, i, rate)
+			fmt.Fprintf(&b, "n%d n%d %d GB/s\n", j, i, rate)
 		}
 	}
 	return b.String()
