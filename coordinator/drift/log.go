@@ -17,13 +17,13 @@ import (
 // Log accumulates the rounds of a repeated measurement. For each round it keeps one number per case and transfer,
 // and the readings that changed.
 type Log struct {
-	at      []time.Time
-	cases   []*caseSeries
-	byKey   map[string]*caseSeries
-	nodes   []string
-	samples []sample
-	sides   map[sideKey]*sideHistory
-	lagging []int // the samples of the current round that call for a repeat
+	at       []time.Time
+	cases    []*caseSeries
+	byKey    map[string]*caseSeries
+	nodes    []string
+	samples  []sample
+	spells   map[sideKey]*spell
+	laggards []laggard
 	// byMedians means that the history began before 0.10, without means. Against its medians, means would look like a slowdown.
 	byMedians bool
 	kinds     []pairs.TestKind    // of the pair tests
@@ -71,12 +71,12 @@ func NewLog() *Log {
 	return &Log{
 		byKey: map[string]*caseSeries{}, bySensor: map[sensorKey]*sensor{}, gone: map[string]Absence{}, hosts: map[string]bool{},
 		ports: map[nodeRail]string{}, tested: map[string]*nodeRounds{}, paths: pathHistory{best: map[nodeTest]bestPath{}},
-		sides: map[sideKey]*sideHistory{},
+		spells: map[sideKey]*spell{},
 	}
 }
 
 // Begin starts a round.
-func (l *Log) Begin(at time.Time) { l.at, l.lagging = append(l.at, at), nil }
+func (l *Log) Begin(at time.Time) { l.at, l.laggards = append(l.at, at), nil }
 
 // Rounds returns the number of rounds started.
 func (l *Log) Rounds() int { return len(l.at) }

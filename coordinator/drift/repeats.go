@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
 )
 
@@ -36,46 +35,32 @@ type sideKey struct {
 	kind int
 }
 
-// A sideHistory is what the rounds have shown of a port's side.
-type sideHistory struct {
-	best float64 // time per byte; 0 before its first transfer
-	spell
+// A laggard is a transfer of the current round that calls for a repeat.
+type laggard struct {
+	sample  int     // in Log.samples
+	fastest float64 // the time per byte that it has missed
 }
 
-// sidesOf returns the histories of the two ends of a transfer.
-func (l *Log) sidesOf(s sample) (sides [2]*sideHistory) {
+// spellsOf returns the spells of the two ends of a transfer.
+func (l *Log) spellsOf(s sample) (spells [2]*spell) {
 	for i, end := range s.ends() {
 		key := sideKey{end, s.kind}
-		if l.sides[key] == nil {
-			l.sides[key] = &sideHistory{}
+		if l.spells[key] == nil {
+			l.spells[key] = &spell{}
 		}
-		sides[i] = l.sides[key]
+		spells[i] = l.spells[key]
 	}
-	return sides
+	return spells
 }
 
-// lagOf returns how many times as long a transfer took as both of its ports once did. It returns 0 if that is within the margin.
-func (l *Log) lagOf(s sample) float64 {
-	sides := l.sidesOf(s)
-	if best := max(sides[0].best, sides[1].best); best > 0 && straggler.Drift.Slow(s.seconds, best) {
-		return s.seconds / best
+// fastestByRail returns the shortest time of each rail in a test. A transfer lags if it is slower. So none lags if all have become
+// slow: no port is the cause then, and a repeat alone would hide a loss that shows only under load.
+func fastestByRail(test []sample) map[int]float64 {
+	fastest := map[int]float64{}
+	for _, s := range test {
+		keepLowest(fastest, s.rail, s.seconds)
 	}
-	return 0
-}
-
-// lagsOf returns the lag of each transfer of a test. If all of a rail lag, no port is the cause, and a repeat alone would hide
-// a loss that shows only under load. They then have none.
-func (l *Log) lagsOf(test []sample) []float64 {
-	lags, keptUp := sliceutil.Map(test, l.lagOf), map[int]bool{}
-	for i, s := range test {
-		keptUp[s.rail] = keptUp[s.rail] || lags[i] == 0
-	}
-	for i, s := range test {
-		if !keptUp[s.rail] {
-			lags[i] = 0
-		}
-	}
-	return lags
+	return fastest
 }
 
 // Repeats returns the transfers to measure alone after the pair tests of a round, which the log does not have yet. It prefers
@@ -86,19 +71,20 @@ func (l *Log) Repeats(round []record.Result) []Transfer {
 	for i := range round {
 		r := &round[i]
 		test := l.transfersOf(r)
-		for k, lag := range l.lagsOf(test) {
-			if lag == 0 {
+		fastest := fastestByRail(test)
+		for _, s := range test {
+			if !straggler.Drift.Slow(s.seconds, fastest[s.rail]) {
 				continue
 			}
-			t := Transfer{Nodes: [2]int{slices.Index(r.Hosts, l.nodes[test[k].a]), slices.Index(r.Hosts, l.nodes[test[k].b])}}
+			t := Transfer{Nodes: [2]int{slices.Index(r.Hosts, l.nodes[s.a]), slices.Index(r.Hosts, l.nodes[s.b])}}
 			if t.Reverse = *r.Root == 1; t.Reverse {
 				slices.Reverse(t.Nodes[:])
 			}
 			if _, known := urgency[t]; !known {
 				slow = append(slow, t)
 			}
-			for _, side := range l.sidesOf(test[k]) {
-				urgency[t] = max(urgency[t], (side.loss+math.Log(lag))/float64(1+side.repeats))
+			for _, p := range l.spellsOf(s) {
+				urgency[t] = max(urgency[t], (p.loss+math.Log(s.seconds/fastest[s.rail]))/float64(1+p.repeats))
 			}
 		}
 	}
@@ -108,47 +94,41 @@ func (l *Log) Repeats(round []record.Result) []Transfer {
 
 // addTogether records the transfers of a test that is no repeat.
 func (l *Log) addTogether(test []sample) {
-	for i, lag := range l.lagsOf(test) {
-		s, at, keptUp := test[i], len(l.samples), l.lagOf(test[i]) == 0
+	fastest := fastestByRail(test)
+	for _, s := range test {
+		at, lags := len(l.samples), straggler.Drift.Slow(s.seconds, fastest[s.rail])
 		l.samples = append(l.samples, s)
-		if lag > 0 {
-			l.lagging = append(l.lagging, at)
+		if lags {
+			l.laggards = append(l.laggards, laggard{at, fastest[s.rail]})
 		}
-		for _, side := range l.sidesOf(s) {
-			side.best = min(cmp.Or(side.best, s.seconds), s.seconds)
-			switch {
-			case keptUp:
-				side.spell = spell{}
-			case lag > 0:
-				side.samples, side.loss = append(side.samples, at), side.loss+math.Log(lag)
+		for _, p := range l.spellsOf(s) {
+			if lags {
+				p.samples, p.loss = append(p.samples, at), p.loss+math.Log(s.seconds/fastest[s.rail])
+			} else {
+				*p = spell{}
 			}
 		}
 	}
 }
 
-// addAlone records the transfers of a repeat.
+// addAlone records the transfers of a repeat. Each ends the spells of its ports, or counts against them.
 func (l *Log) addAlone(test []sample) {
-	for _, i := range l.lagging {
-		s := &l.samples[i]
+	for _, x := range l.laggards {
+		s := &l.samples[x.sample]
 		s.needsRepeat = true
-		isSame := func(x sample) bool { return x.ends() == s.ends() && x.kind == s.kind }
-		if k := slices.IndexFunc(test, isSame); k >= 0 {
+		k := slices.IndexFunc(test, func(repeat sample) bool { return repeat.ends() == s.ends() && repeat.kind == s.kind })
+		if k >= 0 {
 			s.alone = test[k].seconds
-			l.followSpells(test[k])
 		}
-		for _, side := range l.sidesOf(*s) {
-			l.confirm(&side.spell)
-		}
-	}
-}
-
-// followSpells ends the spells of a repeat's ports, or counts it against them.
-func (l *Log) followSpells(repeat sample) {
-	for _, side := range l.sidesOf(repeat) {
-		if l.lagOf(repeat) == 0 {
-			side.spell = spell{}
-		} else {
-			side.repeats, side.alone = side.repeats+1, repeat.seconds
+		for _, p := range l.spellsOf(*s) {
+			switch {
+			case k < 0:
+			case straggler.Drift.Slow(s.alone, x.fastest):
+				p.repeats, p.alone = p.repeats+1, s.alone
+			default:
+				*p = spell{}
+			}
+			l.confirm(p)
 		}
 	}
 }
