@@ -30,7 +30,7 @@ func statedLimits() [][3]string {
 		{"cmd/busbw", "a report for `profile learn`", "{maxReportBytes B}"},
 		{"coordinator/settings", "a sweep's matrix", "{maxMatrix B}; {maxVariants} settings besides the baseline; " +
 			"{maxAxis} values of a variable"},
-		{"coordinator/settings", "a job script or settings file", "{maxScriptBytes B}; {maxLines} variables, commands or branches"},
+		{"coordinator/settings", "a job script or settings file", "{maxScriptBytes B}; as shell, {maxShellText B} and {maxSteps} statements to follow"},
 		{"cmd/busbw", "sizes from `-b` to `-e`", "{maxSizes}"},
 		{"cmd/busbw", "nodes of `--local`", "{maxLocalNodes}"},
 		{"coordinator/cluster", "ranks of a node", "{MaxRanks}"},
