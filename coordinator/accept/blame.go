@@ -125,6 +125,8 @@ func (c *census) isOwnLink(f *record.Finding) bool {
 	switch {
 	case f.State == record.PortInit && c.tested.nodes == 1: // no other node shows that a subnet manager runs
 		return false
+	case f.MayBeUncabled && c.tested.nodes == 1: // no other node shows that the port should have a cable
+		return false
 	case isPortError(f) && c.busy[f.Node]: // they also rise when a job's peer fails
 		return false
 	}

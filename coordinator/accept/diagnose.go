@@ -35,6 +35,7 @@ type diagnosis struct {
 	gbps, healthyGBps float64          // of the part, and of its like; all rates are in GB/s
 	culprit           *pairs.Culprit   // as the pair tests flagged it; nil if they did not
 	hostGBps          float64          // of the culprit in host memory; 0: not measured
+	hostLimit         float64          // see Input.hostLimit
 	test              *judgedDevice    // of the device by itself: for a port, its loopback; nil: there is none
 	checks            []record.Finding // the node's failures and warnings about this part
 	behindUplinks     bool             // see mayBeBehindUplinks
@@ -180,7 +181,8 @@ func (f *fault) checksOf(p *problem, harmless map[string]bool) (out []record.Fin
 
 // diagnoseCulprit returns the diagnosis of a culprit of the pair tests, or nil if no rule is for it.
 func (in *Input) diagnoseCulprit(c *pairs.Culprit, checks []record.Finding) *diagnosis {
-	d := &diagnosis{culprit: new(*c), gbps: c.GBps, healthyGBps: in.typical(c), hostGBps: in.hostGBps(c), checks: checks}
+	d := in.inHostMemory(c)
+	d.gbps, d.healthyGBps, d.checks = c.GBps, in.typical(c), checks
 	d.peerSettings = in.index().commonSettings
 	usesPorts := !c.OneMachine && !c.GPUs && c.Down == ""
 	switch {

@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"cmp"
 	"slices"
 
 	"busbw/coordinator/pairs"
@@ -106,11 +107,9 @@ func (d *diagnosis) hasShare(from, to float64) bool {
 	return d.gbps >= from*d.healthyGBps && d.gbps <= to*d.healthyGBps
 }
 
-func (d *diagnosis) isFastInHostMemory() bool { return isFastInHost(d.culprit, d.hostGBps) }
-
-// isFastInHost reports whether a culprit reaches its limit in host memory, and not just through noise.
-func isFastInHost(c *pairs.Culprit, hostGBps float64) bool {
-	return hostGBps > 0 && hostGBps >= c.Want && straggler.PairBandwidth.Slow(c.GBps, hostGBps)
+// isFastInHostMemory reports whether a culprit reaches its limit for host memory, and is faster there by more than noise.
+func (d *diagnosis) isFastInHostMemory() bool {
+	return d.hostGBps > 0 && d.hostGBps >= cmp.Or(d.hostLimit, d.culprit.Want) && straggler.PairBandwidth.Slow(d.culprit.GBps, d.hostGBps)
 }
 
 // outruns reports whether a loopback test is so much faster than its port's pairs that their bottleneck is outside the node.

@@ -45,10 +45,14 @@ func (d *diagnosis) text() (cause, remedy string) {
 	case gpuDirectPath:
 		return gpuDirectCause, gpuDirectRemedy(d.peerSettings)
 	case slotLimits:
+		if d.check.Slot != nil && d.check.Slot.CPULimited {
+			return fmt.Sprintf("the CPU's PCIe generation: %s runs as %s, which carries %.0f Gb/s", d.check.Subject, slot.name, 8*slot.gbps),
+				d.check.Remedy
+		}
 		return fmt.Sprintf("PCIe slot: %s runs as %s, which carries %.0f Gb/s", d.check.Subject, slot.name, 8*slot.gbps), slotRemedy
 	case slotAndMore:
 		return fmt.Sprintf("PCIe slot (%s carries %.0f Gb/s) and a second cause, because %.0f Gb/s is even less",
-			slot.name, 8*slot.gbps, 8*d.gbps), slotRemedy
+			slot.name, 8*slot.gbps, 8*d.gbps), d.remedyBeyondSlot()
 	case slotDegraded:
 		return "PCIe slot: " + d.check.Subject + " runs below its full speed or width", slotRemedy
 	case slotByRate:
@@ -76,6 +80,14 @@ func (d *diagnosis) text() (cause, remedy string) {
 		return "NVLS (NVLink SHARP) is switched off or not working on this node: this is the rate of rings", d.onNCCL.remedy()
 	}
 	return d.networkText()
+}
+
+// remedyBeyondSlot is the remedy of a part that is even slower than its slow slot.
+func (d *diagnosis) remedyBeyondSlot() string {
+	if d.check.Slot != nil && d.check.Slot.CPULimited {
+		return d.deviceRemedy()
+	}
+	return slotRemedy
 }
 
 // networkText is text for the causes in a port or beyond it, and those of all pairs.
@@ -122,7 +134,7 @@ func (d *diagnosis) networkText() (cause, remedy string) {
 		return "the pairs ran over a slow network, perhaps the one for management", d.fasterInterface
 	case everySlot:
 		return "probably every node's slot: " + d.slotsText(),
-			d.withQueuePairs("read the NICs' current_link_speed and width under load; a wrong BIOS setting would affect all nodes")
+			d.withQueuePairs("read the NICs' current_link_speed and width under load; a BIOS setting or an older CPU affects all nodes")
 	case halfRateOnAll:
 		return "half of the port rate on all nodes: a switch or speed setting of the previous generation", d.withQueuePairs(commonRemedy)
 	case commonToAll:
@@ -156,7 +168,7 @@ func (d *diagnosis) deviceRemedy() string {
 	remedy := slowDeviceRemedy(d.peerSettings)
 	if d.slowAlike > 0 {
 		remedy = fmt.Sprintf("all %d devices of this type are slow, so check what they have in common: "+
-			"BIOS settings, PCIe speed and width under load, %s", d.slowAlike, deviceSettings(d.peerSettings))
+			"BIOS settings, the CPU's PCIe generation, PCIe speed and width under load, %s", d.slowAlike, deviceSettings(d.peerSettings))
 	}
 	return d.test.withGuestRemedy(d.peerSettings, remedy)
 }
@@ -235,7 +247,8 @@ func (d *diagnosis) ruledOut() (out []string) {
 	case d.cause == slotByRate:
 		out = []string{"probably not the cable: a slot explains this bandwidth"}
 	}
-	if d.hostGBps > 0 && !straggler.SinglePair.Slow(d.culprit.GBps, d.hostGBps) {
+	isAtHostLimit := d.hostLimit > 0 && d.hostGBps >= d.hostLimit // so the test cannot show what the cable carries beyond that
+	if d.hostGBps > 0 && !isAtHostLimit && !straggler.SinglePair.Slow(d.culprit.GBps, d.hostGBps) {
 		out = append(out, fmt.Sprintf("not GPUDirect: it reaches only %s Gb/s in host memory, too", textfmt.ShortRate(8*d.hostGBps)))
 	}
 	return out

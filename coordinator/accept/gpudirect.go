@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
+	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/nccllog"
@@ -31,6 +32,35 @@ func (d *judgedDevice) withGuestRemedy(s conclusion.PeerSettings, remedy string)
 		return remedy
 	}
 	return guestRemedy + "; otherwise, " + remedy
+}
+
+// inHostMemory returns a diagnosis that has only the evidence of a culprit's test in host memory.
+func (in *Input) inHostMemory(c *pairs.Culprit) *diagnosis {
+	d := &diagnosis{culprit: new(*c), hostGBps: in.hostGBps(c)}
+	if d.hostGBps > 0 {
+		d.hostLimit = in.hostLimit(c)
+	}
+	return d
+}
+
+// hostLimit returns a culprit's limit in host memory, if the link to the CPU makes that lower than in GPU memory, as on GB300.
+// Otherwise it returns 0.
+func (in *Input) hostLimit(c *pairs.Culprit) float64 {
+	p, kind := in.Profile, in.index().pairKind
+	if p == nil {
+		p = profile.NewAuto().For(profile.FoundInResults(in.Results))
+	}
+	limitIn := func(memory string) float64 {
+		l := p.PairLimits(kind.Link, memory, record.PairMessageBytes(in.Results))
+		if c.Direction == pairs.Both {
+			return cmp.Or(l.BothGBps, l.GBps)
+		}
+		return l.GBps
+	}
+	if inHost := limitIn(record.MemoryHost); inHost < min(c.Want, limitIn(kind.Memory)) {
+		return inHost
+	}
+	return 0
 }
 
 // hostGBps returns the best bandwidth of a culprit when it was measured again in host memory, or 0 if it was not.

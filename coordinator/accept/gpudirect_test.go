@@ -142,3 +142,49 @@ func TestPortsWithoutGPUMemoryExcuseFailedPairs(t *testing.T) {
 		expectThat(t, "the input stays", "fail", in.Pairs.Culprits[0].Verdict)
 	}
 }
+
+// A GB300 port reaches 98 GB/s in GPU memory, but only 55 in host memory.
+func TestHostMemoryHasItsOwnLimit(t *testing.T) {
+	hosts := []string{"n0", "n1", "n2", "n3", "n4", "n5"}
+	network := record.Network{Ports: 4, Cards: 4, Gbps: 800, Link: naming.InfiniBand, HostGbps: 447, HostCards: 1}
+	stream := func(from, to int, memory string, gbps float64) record.Result {
+		return record.Result{Scope: pairs.Scope, Op: naming.WriteBandwidth, Link: record.LinkVerbs, Memory: memory, Hosts: hosts,
+			Network: network, Bytes: 1e9, Root: new(0), Pairs: []record.Pair{{A: from, B: to}}, RankP50: []float64{1 / gbps, 1 / gbps}}
+	}
+	for _, c := range []struct {
+		inGPU, inHost          float64
+		isGPUDirect, isCleared bool
+	}{
+		{25, 55, true, false},
+		{25, 25, false, true},  // a slow cable
+		{25, 40, false, false}, // two faults
+		{60, 55, false, false}, // host memory cannot tell
+	} {
+		var rounds []record.Result
+		for from := range hosts {
+			gbps := 98.0
+			if from == 2 {
+				gbps = c.inGPU
+			}
+			for to := range hosts {
+				if from != to {
+					rounds = append(rounds, stream(from, to, "cuda", gbps))
+				}
+			}
+		}
+		table, _, err := pairs.FromResults(rounds)
+		if err != nil {
+			t.Fatal(err)
+		}
+		report, err := pairs.Judge(table, pairs.Limits{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		results := append(rounds, stream(2, report.HostProbes(table)[0].B, record.MemoryHost, c.inHost))
+		found := diagnose(Input{Nodes: hosts, Table: table, Pairs: report, Results: results})
+		if len(found) != 1 || (found[0].Cause == gpuDirectCause) != c.isGPUDirect ||
+			strings.Contains(strings.Join(found[0].Not, "\n"), "not GPUDirect") != c.isCleared {
+			t.Errorf("%+v: %+v", c, found)
+		}
+	}
+}

@@ -31,7 +31,7 @@ func (in *Input) isInNode(p *problem) bool {
 	if p.culprit == nil {
 		return p.test != nil
 	}
-	return isFastInHost(p.culprit, in.hostGBps(p.culprit)) || in.loopbackOf(p.culprit).isAsSlowAs(p.culprit)
+	return in.inHostMemory(p.culprit).isFastInHostMemory() || in.loopbackOf(p.culprit).isAsSlowAs(p.culprit)
 }
 
 // groupsBySwitch finds the switches whose tested ports are all down, or all slow.

@@ -120,7 +120,7 @@ func (in *Input) portPlaces(node string, c *pairs.Culprit) (out []place) {
 		p := in.placeOf(node, record.PortDevice(name), record.NICs, findingid.TrafficAreas)
 		if in.pairLoopback(node, name).outruns(c) { // a slow slot is then a second fault
 			p.area &^= findingid.SlotArea
-			if !isFastInHost(c, in.hostGBps(c)) && c.GBps > pairs.FailedGBps {
+			if !in.inHostMemory(c).isFastInHostMemory() && c.GBps > pairs.FailedGBps {
 				p.area &^= findingid.PathArea
 			}
 		}

@@ -89,10 +89,12 @@ func designLevel(f *record.Finding) float64 {
 	return 0
 }
 
-// enforce fails the limits by design in found that the profile, which may be nil, does not allow.
+// enforce fails the limits by design in found that the profile does not allow. Ports that were ordered must have cables.
 func enforce(p *profile.Profile, found []record.Finding) {
 	for i := range found {
 		switch f := &found[i]; {
+		case f.MayBeUncabled && p.NICs != nil && p.NICs.Ordered:
+			f.MayBeUncabled = false
 		case f.State != record.ByDesign:
 		case f.ID == findingid.GPUDirect && p.DemandsGPUDirect():
 			f.Verdict, f.State, f.Want = record.Fail, "", fmt.Sprintf("GPUDirect RDMA (profile %s)", p.Name)

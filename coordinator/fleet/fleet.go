@@ -12,7 +12,7 @@
 //	links.go       adds a warning for a PCIe link that differs
 //
 // A profile then raises the limits by design that it does not allow, excuses the ports that it does not ask for, and counts devices.
-// In saved output it counts only the GPUs (saved.go).
+// In saved output it counts only the GPUs (saved.go). An acceptance passes no node whose hardware remains in doubt (doubts.go).
 //
 // This package is not API.
 package fleet
@@ -49,14 +49,17 @@ func Judge(in Input) []record.Finding {
 	differences = discountDownPorts(differences, found)
 	explainByIdleFunctions(differences, found)
 	found = slices.Concat(found, differences, compareLinks(found))
-	if in.Profile == nil {
-		return found
-	}
 
 	// The nodes against the profile.
-	enforce(in.Profile, found)
-	found = in.Profile.Uncabled(in.Topologies).Excuse(found)
-	return slices.Concat(found, in.inventory(), in.savedInventory(differences))
+	if in.Profile != nil {
+		enforce(in.Profile, found)
+		found = in.Profile.Uncabled(in.Topologies).Excuse(found)
+		found = slices.Concat(found, in.inventory(), in.savedInventory(differences))
+	}
+	if in.InAcceptance {
+		found = append(found, in.doubts(found, builds)...)
+	}
+	return found
 }
 
 // inventory compares the GPUs, NVLinks and ports of each node with the profile.

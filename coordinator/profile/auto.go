@@ -145,8 +145,7 @@ func (p *Profile) HardwareWarnings() (out []record.Finding) {
 	}
 	const ifOrdered = "; if that is what was ordered, state it with --network"
 	if p.AsFound && !p.isOrdered() && len(p.found.down) > 0 {
-		needsAll := p.found.gpus.nearNICs || !hardware.GPUOf(p.found.gpus.model).MayBeCard()
-		add(!needsAll, "ports beside GPUs", "down on all nodes: "+textfmt.Some(p.found.down), "all up",
+		add(!p.found.needsAllPorts(), "ports beside GPUs", "down on all nodes: "+textfmt.Some(p.found.down), "all up",
 			"check their cables and switches"+ifOrdered)
 	}
 	n := p.networkFor(p.found.Network)

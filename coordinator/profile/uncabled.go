@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -16,6 +17,7 @@ type Uncabled map[string]uncabledNICs
 type uncabledNICs struct {
 	nics     []record.NIC
 	doubtful bool // they may as well be dead
+	unstated bool // the same, and nobody has stated how many ports were ordered
 }
 
 // Uncabled returns the NICs that are down on nodes which have the profile's number of working ports. On a node with more
@@ -38,9 +40,27 @@ func (p *Profile) Uncabled(nodes []record.Topology) Uncabled {
 			worksOnOthers := slices.ContainsFunc(usual.NICs, func(o record.NIC) bool { return o.Name == x.Name && o.Works() })
 			return worksOnOthers || x.Named || !u.Has(t.Node, x.Name) && !u.Has(usual.Node, x.Name)
 		}
-		u[t.Node] = uncabledNICs{slices.DeleteFunc(t.DownNICs(), isDead), u[t.Node].doubtful}
+		u[t.Node] = uncabledNICs{nics: slices.DeleteFunc(t.DownNICs(), isDead), doubtful: u[t.Node].doubtful}
+	}
+	for node, own := range u {
+		own.unstated = !p.StatesNetwork() && (p.found.needsAllPorts() || own.wasInUse())
+		u[node] = own
 	}
 	return u
+}
+
+func (own uncabledNICs) wasInUse() bool {
+	return slices.ContainsFunc(own.nics, func(x record.NIC) bool { return x.WasInUse })
+}
+
+// StatesNetwork reports whether the profile, which may be nil, says how many ports were ordered. Some admit several networks.
+func (p *Profile) StatesNetwork() bool {
+	return p != nil && p.NICs != nil && (p.isOrdered() || !p.AsFound && p.NICs.Assumed == "")
+}
+
+// needsAllPorts reports whether such nodes usually have all data ports cabled. Other servers often have a spare one.
+func (found *Found) needsAllPorts() bool {
+	return found.gpus.nearNICs || !hardware.GPUOf(found.gpus.model).MayBeCard()
 }
 
 // uncabledIn returns the NICs of one node that are down beyond the count. isAlone is true if no other node confirms them.
@@ -58,8 +78,7 @@ func (n *NICs) uncabledIn(t record.Topology, isAlone bool) (own uncabledNICs) {
 			own.nics = append(own.nics, x)
 		}
 	}
-	wasInUse := slices.ContainsFunc(own.nics, func(x record.NIC) bool { return x.WasInUse })
-	own.doubtful = ports > n.Count || isAlone && len(own.nics) < len(cards) || wasInUse
+	own.doubtful = ports > n.Count || isAlone && len(own.nics) < len(cards) || own.wasInUse()
 	return own
 }
 
@@ -93,7 +112,15 @@ func (u Uncabled) Excuse(found []record.Finding) []record.Finding {
 			got += "; " + f.Got
 		}
 		*f = record.Finding{ID: findingid.OtherPorts, Verdict: record.NA, Node: f.Node, Subject: "not judged", Got: got}
-		if u[f.Node].doubtful {
+		switch own := u[f.Node]; {
+		case own.unstated:
+			f.Subject, f.Verdict, f.State, f.Want = "data ports", record.Warn, record.InDoubt, "all ports beside GPUs up"
+			f.Got = strings.Join(names, ", ") + " down: either uncabled or dead"
+			f.Remedy = "connect the ports, or if they are unused on purpose, state the data ports with --network or NCCL_IB_HCA"
+			if own.wasInUse() {
+				f.Verdict, f.Got = record.Fail, strings.Join(names, ", ")+" down, although an address or an earlier link shows a use"
+			}
+		case own.doubtful:
 			f.Verdict, f.Want = record.Warn, "all ports beside GPUs up"
 			f.Remedy = "if these are unused on purpose, name the data ports in NCCL_IB_HCA; otherwise see busbw check without --profile"
 		}

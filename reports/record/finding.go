@@ -42,6 +42,8 @@ type Finding struct {
 	Related []Device `json:"related,omitempty"`
 	// Explained means that an acceptance lists it among its failures, as a cause or as a symptom.
 	Explained bool `json:"explained,omitempty"`
+	// MayBeUncabled means that a port is down like at least half of its node's, and that none of them shows a sign of earlier use.
+	MayBeUncabled bool `json:"may_be_uncabled,omitempty"`
 
 	Measured Measured `json:"-"` // for the table of nodes; zero unless a rate or latency was measured
 
@@ -84,6 +86,9 @@ const IdleFunctionRemedy = "bring the virtual functions up (ip link set NAME up)
 // ByDesign is the State of a warning about a limit with which the machine was built or installed. Nothing is broken.
 const ByDesign = "by-design"
 
+// InDoubt is the State of a finding about hardware that is either faulty or built so. An acceptance needs the user to state which.
+const InDoubt = "in-doubt"
+
 // CUDAUnavailable is the State of a finding that CUDA did not start or refused a GPU. The process's environment or another
 // job can cause that on a healthy node.
 const CUDAUnavailable = "cuda-unavailable"
@@ -120,6 +125,8 @@ type Slot struct {
 	GTs   float64 `json:"gt_per_s"` // per lane
 	Lanes int     `json:"lanes"`
 	PCI   string  `json:"pci,omitempty"` // address of the device: "0000:3b:00.0"
+	// CPULimited means that the link has all its lanes, and that no root port of the machine is faster. No slot would help.
+	CPULimited bool `json:"cpu_limited,omitempty"`
 }
 
 // Evidence is a value and its source.

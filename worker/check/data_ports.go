@@ -54,6 +54,7 @@ func checkOtherPorts(s *snapshot) (out []record.Finding) {
 	if lost := sliceutil.Filter(s.sorted.Down, func(r rdma.Rail) bool { return r.WasInUse(s.Root) }); len(lost) > 0 {
 		f := newFinding(findingid.OtherPorts, "ports that were in use", record.Warn,
 			rdma.DescribePorts(lost)+": not judged, but each has an address or has had a link")
+		f.State = record.InDoubt
 		f.Want, f.Remedy = "up", "check their cables and switch ports; if they carry no data of jobs, name the data ports in NCCL_IB_HCA"
 		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.CheckedHCA), "not set"))
 		out = append(out, f)
@@ -61,6 +62,9 @@ func checkOtherPorts(s *snapshot) (out []record.Finding) {
 	if len(s.sorted.Guessed) > 0 {
 		f := newFinding(findingid.OtherPorts, "data ports", record.Warn,
 			"busbw had to guess between equal NICs by rate and PCI address, and left out "+rdma.DescribePorts(s.sorted.Guessed))
+		if slices.ContainsFunc(s.sorted.Guessed, s.isSlowerThanDataPorts) {
+			f.State = record.InDoubt
+		}
 		f.Want, f.Remedy = "data ports that are known", "name the data ports in NCCL_IB_HCA; otherwise a faulty one may go unjudged"
 		f.Evidence = evidence(ncclenv.HCAName, cmp.Or(s.ncclValue(ncclenv.CheckedHCA), "not set"))
 		out = append(out, f)
@@ -69,6 +73,11 @@ func checkOtherPorts(s *snapshot) (out []record.Finding) {
 		out = append(out, s.rivalFinding())
 	}
 	return out
+}
+
+// isSlowerThanDataPorts reports whether a port would be faulty if it were a data port.
+func (s *snapshot) isSlowerThanDataPorts(r rdma.Rail) bool {
+	return !r.Port.HasLink() || slices.ContainsFunc(s.sorted.Data, func(d rdma.Rail) bool { return d.Port.LineGbps() > r.Port.LineGbps() })
 }
 
 // rivalFinding warns of ports that carry NCCL's data untested.

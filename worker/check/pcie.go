@@ -19,7 +19,10 @@ import (
 	"busbw/worker/topo"
 )
 
-const pciDir = "sys/bus/pci/devices"
+const (
+	pciDir    = "sys/bus/pci/devices"
+	pciBridge = 0x0604 // class
+)
 
 // readPCI reads the RDMA NICs, the GPUs and their upstream bridges (kernel
 // Documentation/ABI/testing/sysfs-bus-pci).
@@ -32,11 +35,15 @@ func (s *snapshot) readPCI() []judge.PCI {
 		}
 	}
 	var out, direct []judge.PCI
+	fastestRoot := 0.0
 	for _, addr := range s.listDir(pciDir) {
 		if topo.IsVirtualFunction(s.Root, addr) {
 			continue // it has no link of its own
 		}
 		t := topo.ReadDevice(s.Root, addr)
+		if t.Class>>8 == pciBridge && len(t.Bridges()) == 0 {
+			fastestRoot = max(fastestRoot, t.Max.GTs)
+		}
 		gpu := slices.IndexFunc(s.GPUs, func(g record.GPU) bool { return g.PCI == addr })
 		switch rate, nic := nics[addr]; {
 		case nic:
@@ -64,6 +71,9 @@ func (s *snapshot) readPCI() []judge.PCI {
 	}
 	for _, b := range bridges {
 		out = append(out, s.readDevice(topo.ReadDevice(s.Root, b), judge.Bridge))
+	}
+	for i := range out {
+		out[i].FastestRoot = fastestRoot
 	}
 	return out
 }

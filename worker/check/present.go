@@ -129,7 +129,6 @@ func (s *snapshot) pcieWorks(address string) bool {
 // unusedDevices returns the PCI functions that are known to carry no data of collectives, and the bridges that have only such
 // functions behind them. A bridge without any may have lost its GPU.
 func (s *snapshot) unusedDevices() map[string]bool {
-	const pciBridge = 0x0604 // class
 	var devices []topo.Device
 	isUsedCard := map[string]bool{}
 	for _, address := range s.listDir(pciDir) {

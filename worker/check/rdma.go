@@ -42,6 +42,9 @@ func (s *snapshot) ports() []judge.Port {
 			PCI: h.PCI, State: p.State, Phys: p.Phys,
 			Layer: p.LinkLayer, LID: &lid, SMLID: &sm, Gbps: p.LineGbps(), Width: p.Width, Netdev: s.netdev(h, p),
 			Bond: p.Bond, Planes: len(h.Planes), Idle: rdma.Rail{HCA: h, Port: p}.IdleGbps(s.Root) > 0}
+		if r := (rdma.Rail{HCA: h, Port: p}); !p.HasLink() {
+			j.Expected = slices.ContainsFunc(s.sorted.Named, r.Equal) || r.WasInUse(s.Root)
+		}
 		if j.Netdev != "" {
 			j.NetMTU, _ = s.readInt("sys/class/net/"+j.Netdev, "mtu")
 		}

@@ -76,3 +76,29 @@ func TestLockedMemoryByDesign(t *testing.T) {
 	expectDesign(t, "16 GiB", MemlockLimit(Memlock{Bytes: 16 << 30, Needed: true})[0], record.Warn, true)
 	expectDesign(t, "refused", MemlockLimit(Memlock{Bytes: 16 << 30, Needed: true, Refused: "ENOMEM"})[0], record.Fail, false)
 }
+
+func TestOnlyTheCPULimitsAFullSlotOfItsGeneration(t *testing.T) {
+	for _, c := range []struct {
+		name             string
+		kind             Kind
+		fastestRoot, now float64
+		lanes            int
+		want             record.Verdict
+		isCPULimited     bool
+	}{
+		{"a NIC", NIC, 16, 16, 16, record.Warn, true},
+		{"a GPU", GPU, 16, 16, 16, record.Warn, true},
+		{"a faster root port", NIC, 32, 16, 16, record.Warn, false},
+		{"unknown root ports", NIC, 0, 16, 16, record.Warn, false},
+		{"a narrow slot", NIC, 16, 16, 8, record.Warn, false},
+		{"trained down", NIC, 16, 8, 16, record.Fail, false},
+	} {
+		root := PCI{Kind: Bridge, Addr: "r", Root: true, Speed: c.now, MaxSpeed: 16, Width: c.lanes, MaxWidth: c.lanes}
+		card := PCI{Kind: c.kind, Addr: "c", Name: "NVIDIA H100 PCIe", Path: []string{"r"}, FastestRoot: c.fastestRoot,
+			Speed: c.now, MaxSpeed: 32, Width: c.lanes, MaxWidth: 16, PortGbps: 400, Busy: new(true)}
+		f := PCIeLinks([]PCI{root, card})[0]
+		if f.Verdict != c.want || f.Slot.CPULimited != c.isCPULimited {
+			t.Errorf("%s: %s, %+v: %s", c.name, f.Verdict, f.Slot, f.Remedy)
+		}
+	}
+}

@@ -61,6 +61,8 @@ func ShareOfGPUs(gpus []record.GPU, hidden int, why, node string) []record.Findi
 		f.Remedy = "check the kernel log (Xid 79) and lspci for a GPU that has fallen off the bus, and reboot"
 		if hardware.GPUOf(gpus[0].Name).IsCard() {
 			f.Remedy = "unless it was built with this number, " + f.Remedy
+		} else if hardware.GPUOf(gpus[0].Name).IsModule() { // no board has this number
+			f.State = record.InDoubt
 		}
 	}
 	if why != "" && gpus[0].Fault != record.DriverMismatch { // GPUFaults fails that

@@ -32,6 +32,7 @@ type PCI struct {
 	Width, MaxWidth    int      // lanes; −1 if reported as none (an empty slot)
 	Path               []string // upstream bridges, root port first
 	Root               bool     // known to be a root port
+	FastestRoot        float64  // GT/s of the machine's fastest root port, used or not
 	Busy               *bool    // the GPU is under load
 	C2C                bool     // the GPU's driver reports NVLink-C2C
 	DataDirect         bool     // a NIC's second PCI function, through which it reaches a GPU
@@ -112,6 +113,7 @@ func PCIeLinks(devices []PCI) []record.Finding {
 				if a == d.Addr && !hasBoard {
 					nameSlotLimit(&f, d, d.slowestLink(by))
 				}
+				nameCPULimit(&f, x)
 				if hardware.GPUOf(d.Name).Has(hardware.PlaceholderPCIe) {
 					f.Verdict, f.Got, f.Want, f.Remedy = record.NA, "a placeholder: the GPU is part of the CPU's chip", "", ""
 				} else if d.OnC2C() || d.DataDirect {

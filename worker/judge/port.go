@@ -10,6 +10,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -33,6 +34,7 @@ type Port struct {
 	Switches     bool   // the port is assumed to manage the board's NVSwitches
 	Virtual      bool   // an SR-IOV virtual function of a NIC in this node
 	Idle         bool   // a virtual function that is only administratively down, while its uplinks are up
+	Expected     bool   // it is down, but has been in use, or NCCL_IB_HCA names it
 	GUID         string // of the device
 
 	Bond   rdma.Bond // Gbps is then the total of its members
@@ -96,11 +98,14 @@ func (p Port) lacksLID() bool { return p.LID != nil && (*p.LID == 0 || *p.LID ==
 
 // DataPortStates judges the physical and logical state of ports that are known to carry data, and of their bonds' members.
 func DataPortStates(ports []Port) (out []record.Finding) {
-	before, after := remediesIfUnused(ports)
+	isUnused := sliceutil.All(ports, func(p Port) bool { return p.hasPeer() || !p.Expected && p.Phys != physTraining })
+	before, after := remediesIfUnused(ports, isUnused)
+	unplugged := len(ports) - sliceutil.Count(ports, Port.hasPeer)
 	for _, p := range ports {
 		f := stateFinding(p)
 		if f.Verdict == record.Fail && !p.hasPeer() {
 			f.Remedy = before + f.Remedy + after
+			f.MayBeUncabled = isUnused && unplugged > 1 && 2*unplugged >= len(ports)
 		}
 		out = append(append(out, f), memberStates(p)...)
 	}
@@ -108,12 +113,14 @@ func DataPortStates(ports []Port) (out []record.Finding) {
 }
 
 // remediesIfUnused returns what to put around the remedy of a port without a link, if so many have none that it may be by design.
-// The conclusion shows only the first clause.
-func remediesIfUnused(ports []Port) (before, after string) {
+// isUnused means that nothing speaks against that. The conclusion shows only the first clause.
+func remediesIfUnused(ports []Port, isUnused bool) (before, after string) {
 	switch {
 	case !slices.ContainsFunc(ports, Port.hasPeer):
 		return "connect the ports, or if the node has no fabric on purpose, test it without them: NCCL_IB_DISABLE=1 busbw run; ",
 			"; if other RDMA ports carry its data, name them in NCCL_IB_HCA"
+	case mayBeUncabled(ports) && isUnused:
+		return "connect the ports, or if they are unused on purpose, state the data ports with --network or NCCL_IB_HCA; ", ""
 	case mayBeUncabled(ports):
 		return "", "; if it is unused on purpose, name the data ports in NCCL_IB_HCA, or state them with --network or a profile"
 	}

@@ -141,6 +141,9 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	case want == 0 && maxGbps > p.nicGbps()*1.01:
 		f.Want = fmt.Sprintf("up to %s Gb/s (type %s); less is normal with a slower NIC model, cable or switch",
 			formatNumber(maxGbps), p.Type)
+		if p.isInfiniBand() && p.Width == 2 && peers.all == 1 { // a splitter cable has two lanes too
+			f.State = record.InDoubt
+		}
 	}
 	return f
 }

@@ -63,3 +63,16 @@ func nameSlotLimit(f *record.Finding, d PCI, slot record.Slot) {
 		f.State = record.ByDesign
 	}
 }
+
+// nameCPULimit replaces the advice about a sound link that is too slow for d, if no slot of the machine can be faster.
+func nameCPULimit(f *record.Finding, d PCI) {
+	if f.Verdict != record.Warn || f.Slot == nil {
+		return
+	}
+	if isCPULimited := f.Slot.Lanes >= d.MaxWidth && f.Slot.GTs == d.FastestRoot && d.FastestRoot < d.MaxSpeed; !isCPULimited {
+		return
+	}
+	f.Slot.CPULimited = true
+	f.Remedy = fmt.Sprintf("check that the BIOS does not limit the PCIe generation; otherwise the CPU does, because no root port "+
+		"exceeds Gen%d, and --profile auto has the limits for that", hardware.PCIeGeneration(d.FastestRoot))
+}

@@ -298,6 +298,7 @@ func (t *tree) judge(acs []*judge.PCI) []record.Finding {
 			denied = false
 		}
 	}
+	setFastestRoot(devices)
 	var out []record.Finding
 	for _, f := range judge.PCIeLinks(devices) {
 		d := by[f.Subject]
@@ -392,4 +393,20 @@ func parseACS(s string) uint16 {
 		}
 	}
 	return v
+}
+
+// setFastestRoot tells each device the speed of the fastest root port. A listing of only NICs, GPUs and bridges may omit that.
+func setFastestRoot(devices []judge.PCI) {
+	if !slices.ContainsFunc(devices, func(d judge.PCI) bool { return d.Kind == judge.Other }) {
+		return
+	}
+	fastest := 0.0
+	for _, d := range devices {
+		if d.Root {
+			fastest = max(fastest, d.MaxSpeed)
+		}
+	}
+	for i := range devices {
+		devices[i].FastestRoot = fastest
+	}
 }
