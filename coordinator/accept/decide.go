@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -74,8 +75,11 @@ func (n *NodeReport) setStatus(status Status, reason *record.Finding) {
 // blocks speak for a node. If one of them reaches all limits, a larger block that misses one counts against the fabric.
 func (in *Input) missesInBlocks() map[string][]record.Finding {
 	var overNetwork []Block
-	for _, o := range in.networkBlocks() {
-		overNetwork = append(overNetwork, Block{Hosts: o.Hosts, Failed: o.Finding.Verdict == record.Fail, Measured: o.Finding.Measured})
+	for _, peers := range in.networkSizes() {
+		for _, o := range sliceutil.Pointers(peers.blocks) {
+			f := peers.judge(o)
+			overNetwork = append(overNetwork, Block{Hosts: o.Hosts, Failed: isMiss(&f), Measured: f.Measured})
+		}
 	}
 	misses := map[string][]record.Finding{}
 	for _, blocks := range [][]Block{in.blocks, overNetwork} {
@@ -98,9 +102,13 @@ func (in *Input) missesInBlocks() map[string][]record.Finding {
 	return misses
 }
 
-// openMiss returns the first missed limit of an uplink, a path or a group that has not failed the set, or nil.
+// openMiss returns the first missed limit of an uplink, a path or a group that has not failed the set, or nil. A block that is only
+// slower than others may have shared an uplink with them, so it counts against its nodes alone.
 func (r *Report) openMiss() *record.Finding {
-	if i := slices.IndexFunc(r.Set, func(f record.Finding) bool { return f.Verdict != record.Fail && isMiss(&f) }); i >= 0 {
+	isOpen := func(f record.Finding) bool {
+		return f.Verdict != record.Fail && f.ID != findingid.BlockSpeed && isMiss(&f)
+	}
+	if i := slices.IndexFunc(r.Set, isOpen); i >= 0 {
 		return &r.Set[i]
 	}
 	return nil

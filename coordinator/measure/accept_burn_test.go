@@ -42,7 +42,7 @@ func TestSoakJudgesGPUs(t *testing.T) {
 			}
 			return launch.GPUBurnReply{Loads: loads}
 		}
-		report, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
+		report, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, o))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -98,7 +98,7 @@ func TestSoakJudgesThrottling(t *testing.T) {
 				}
 				return &launch.NodeState{SensorChecks: all}
 			}
-			r, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
+			r, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, o))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -134,7 +134,7 @@ func TestWrongCopyFailsItsNode(t *testing.T) {
 				Wrong: new(int64(1)), Error: "wrong data"})
 			return devices
 		}
-		r, err := Accept(t.Context(), setupOn(sim, t.Output()), newAcceptOptions(t))
+		r, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, newAcceptOptions(t)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -161,7 +161,7 @@ func TestSoakJudgesThePeakOfANIC(t *testing.T) {
 			left[node] = left[node][len(now):]
 			return &launch.NodeState{SensorChecks: now}
 		}
-		r, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
+		r, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, o))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -44,9 +44,19 @@ func gpuAcceptance(t *testing.T, nodes, ranks int, limits string) (*simcluster.C
 	return sim, o
 }
 
+// withReference adds a --min that any working port reaches, if neither the options nor the profile auto would give the pairs a
+// limit. A comparison with their peers still fails the slow nodes.
+func withReference(sim *simcluster.Cluster, o AcceptOptions) AcceptOptions {
+	getsAuto := o.Profile.IsAuto() || o.Profile == nil && sim.TopologyOf != nil && len(o.Only) == 0
+	if !getsAuto && !o.Profile.LimitsPairs() && o.MinGBps+o.MinBothGBps == 0 {
+		o.MinGBps = 0.01
+	}
+	return o
+}
+
 func mustAccept(t *testing.T, sim *simcluster.Cluster, o AcceptOptions) *AcceptResult {
 	t.Helper()
-	got, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
+	got, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, o))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +158,9 @@ func TestAcceptBlocks(t *testing.T) {
 	simulate(t, "all slow fails no node", func(t *testing.T) {
 		sim, o := gpuAcceptance(t, 6, 2, twoNodeLimits)
 		sim.GPUs.Busbw = slowOnNCCL(0, 1, 2, 3, 4, 5)
-		expectVerdict(t, mustAccept(t, sim, o), record.Fail, "")
+		if got := mustAccept(t, sim, o); got.Verdict != record.Fail || statusLetters(got.Report) != "uuuuuu" {
+			t.Error(screenOf(t, got.Report))
+		}
 	})
 	simulate(t, "interleaved racks, one short of a tray", func(t *testing.T) {
 		sim, o := gpuAcceptance(t, 8, 2, rackLimits)
@@ -238,7 +250,7 @@ func TestMinutesToAVerdictOnGPUs(t *testing.T) {
 			o.MinGBps, o.MinBothGBps = 40, 40
 			var log strings.Builder
 			began := time.Now()
-			got, err := Accept(t.Context(), setupOn(sim, &log), o)
+			got, err := Accept(t.Context(), setupOn(sim, &log), withReference(sim, o))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -186,15 +186,15 @@ func TestSlowTraysOnTheNetwork(t *testing.T) {
 	}{
 		{"21 % slower", []int{4}, slowTrays(0.79, 2), fmt.Sprintf(failsTray, []int{2}), "3:19:pass 2:15:fail"},
 		{"19 % slower", []int{4}, slowTrays(0.81, 2), passes, "4:15:pass 2:15:pass"},
-		{"all below the share", []int{4}, everyBlock(140), warns + "[limit]", "4:14:warn 2:14:warn"},
+		{"all below the share", []int{4}, everyBlock(140), "unknown failed [] unverified [0 1 2 3] causes [limit]", "4:14:warn 2:14:warn"},
 		{"only with one partner", []int{4}, onlyBlock, warns + "[block-speed]", "4:19:pass 2:9:warn"},
 		{"the middle one of three", []int{3}, slowTrays(0.5, 1), fmt.Sprintf(failsTray, []int{1}), "2:9:fail"},
 		{"the same, beside a rack", []int{4, 3}, slowTrays(0.5, 5), fmt.Sprintf(failsTray, []int{5}), "4:19:pass 2:9:fail"},
 		{"the partner of the odd tray", []int{5}, slowTrays(0.5, 3), fmt.Sprintf(failsTray, []int{3}), "4:19:pass 2:9:fail"},
 		{"the odd tray", []int{5}, slowTrays(0.5, 4), fmt.Sprintf(failsTray, []int{4}), "4:19:pass 2:9:fail"},
 		{"only beside other blocks", []int{6}, crowded, warns + "[block-speed block-speed]", "6:19:pass 2:6:warn"},
-		{"a whole rack", []int{2, 2}, slowTrays(0.5, 2, 3), warns + "[block-speed]", "2:9:warn"},
-		{"two trays have no peers", []int{2}, slowTrays(0.5, 1), warns + "[limit]", "2:9:warn"},
+		{"a whole rack", []int{2, 2}, slowTrays(0.5, 2, 3), "unknown failed [] unverified [2 3] causes [block-speed]", "2:9:warn"},
+		{"two trays have no peers", []int{2}, slowTrays(0.5, 1), "unknown failed [] unverified [0 1] causes [limit]", "2:9:warn"},
 	}) {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := racksOf(t, naming.InfiniBand, c.trays...)
@@ -252,7 +252,7 @@ func TestSocketsBesideWorkingPorts(t *testing.T) {
 		want        string
 	}{
 		{"one rack", naming.InfiniBand, []int{4}, onSockets(0, 1, 2, 3), nil, all + "[nccl-network]"},
-		{"and a time-out", naming.InfiniBand, []int{4}, onSockets(0, 1, 2, 3), hangInNetworkTest, all + "[nccl-network collective]"},
+		{"and a time-out", naming.InfiniBand, []int{4}, onSockets(0, 1, 2, 3), hangInNetworkTest, all + "[nccl-network]"},
 		{"an odd rack", naming.InfiniBand, []int{3}, onSockets(0, 1, 2), nil, "fail failed [] unverified [0 1 2] causes [nccl-network]"},
 		{"one tray", naming.InfiniBand, []int{4}, onSockets(2), nil, "fail failed [] unverified [2] causes [nccl-network]"},
 		{"two racks", naming.InfiniBand, []int{2, 2}, onSockets(0, 1, 2, 3), nil, all + "[limit nccl-network]"},
@@ -318,7 +318,7 @@ func TestErrorOverTheNetworkBlamesNoTray(t *testing.T) {
 			o.Soak, o.Budget = 10*time.Second, 4*time.Minute // the hang alone would use up the budget
 			change(sim)
 			got := mustAccept(t, sim, o)
-			expectOutcome(t, got, "warn failed [] unverified [] causes [collective]")
+			expectOutcome(t, got, "unknown failed [] unverified [0 1] causes []")
 			if launches := sliceutil.Count(sim.Launches, isWithoutMNNVL); launches != 1 || !isNetworkUnexamined(got) || networkRows(got) != "" {
 				t.Errorf("%d launches, rows %q; not examined: %q", launches, networkRows(got), got.NotExamined)
 			}
@@ -402,6 +402,7 @@ func TestEthernetOnly(t *testing.T) {
 				t.NICs = []record.NIC{{Name: "eth0", Up: new(true), Gbps: new(25.0)}}
 				return t
 			}
+			o.MinGBps = 1
 			got := mustAccept(t, sim, o)
 			expectOutcome(t, got, passes)
 			if slices.ContainsFunc(sim.Launches, isWithoutMNNVL) || isNetworkUnexamined(got) != (racks != nil) {

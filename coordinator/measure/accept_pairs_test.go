@@ -43,7 +43,9 @@ func TestFasterMinorityWithoutQueuePairs(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			expectVerdict(t, got, record.Pass, "")
+			if statusLetters(got.Report) != "uuuuuuuu" || len(got.Failures) > 0 {
+				t.Error(screenOf(t, got.Report))
+			}
 			if !strings.Contains(progress.String(), "lower level") {
 				t.Errorf("no note on the levels:\n%s", &progress)
 			}

@@ -288,7 +288,7 @@ func TestAcceptNamesAProfile(t *testing.T) {
 		simulate(t, want, func(t *testing.T) {
 			sim, o := h100With(nics, naming.InfiniBand).cluster(t, 1, allPorts(1))
 			var said strings.Builder
-			o.Profile = nil
+			o.Profile, o.MinGBps = nil, 1
 			if _, err := Accept(t.Context(), setupOn(sim, &said), o); err != nil {
 				t.Fatal(err)
 			}

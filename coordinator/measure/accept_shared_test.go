@@ -214,7 +214,7 @@ func TestSharedProblemOfBlocks(t *testing.T) {
 	}{
 		{"most nodes", []float64{330, 330, 330, 330, 330, 330, 388, 388}, "uuuuuupp", 8},
 		{"half of the nodes", []float64{330, 330, 330, 330, 388, 388, 388, 388}, "ffffpppp", 4},
-		{"all, and one is slower still", []float64{330, 330, 330, 160, 330, 330, 330, 330}, "pppfpppp", 7},
+		{"all, and one is slower still", []float64{330, 330, 330, 160, 330, 330, 330, 330}, "uuufuuuu", 7},
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := gpuAcceptance(t, len(c.rates), 2, twoNodeLimits)

@@ -32,7 +32,7 @@ func TestSoakCountsOnlyLoad(t *testing.T) {
 			defer stop()
 			o := newAcceptOptions(t)
 			o.Soak, o.MinGBps, o.MinBothGBps = soak, 40, 40
-			got, err := Accept(ctx, setupOn(sim, io.Discard), o)
+			got, err := Accept(ctx, setupOn(sim, io.Discard), withReference(sim, o))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -128,7 +128,7 @@ func TestRetestSoaksOnlyAfterALateFailure(t *testing.T) {
 			o := newAcceptOptions(t)
 			o.Soak, o.Invocation = soak, simulatedInvocation()
 			var progress strings.Builder
-			got, err := Accept(ctx, setupOn(sim, &progress), o)
+			got, err := Accept(ctx, setupOn(sim, &progress), withReference(sim, o))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -56,7 +56,7 @@ func acceptWithFarEnds(t *testing.T, sim *simcluster.Cluster, ends FarEnds) *Acc
 	if o.FarEnds = ends; sim.TopologyOf == nil {
 		sim.TopologyOf = sim.FullTopology
 	}
-	r, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
+	r, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, o))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func TestMinutesToAVerdict(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				sim := &simcluster.Cluster{Nodes: 232, Ranks: 8, SlowPorts: c.slow}
 				began := time.Now()
-				report, err := Accept(t.Context(), setupOn(sim, t.Output()), defaultAcceptOptions(t))
+				report, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, defaultAcceptOptions(t)))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -190,7 +190,7 @@ func TestAccept(t *testing.T) {
 		simulate(t, c.name, func(t *testing.T) {
 			sim, o := newCluster(t, 6, 2), newAcceptOptions(t)
 			c.change(sim, &o)
-			got, err := Accept(t.Context(), setupOn(sim, t.Output()), o)
+			got, err := Accept(t.Context(), setupOn(sim, t.Output()), withReference(sim, o))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -219,7 +219,7 @@ func TestAccept(t *testing.T) {
 func TestAcceptWritesReportsWhenInterrupted(t *testing.T) {
 	simulate(t, "during the pairs", func(t *testing.T) {
 		sim, o := newCluster(t, 4, 2), newAcceptOptions(t)
-		got, err := Accept(interruptAt(t, sim, launch.KindStreamStart, 5), setupOn(sim, t.Output()), o)
+		got, err := Accept(interruptAt(t, sim, launch.KindStreamStart, 5), setupOn(sim, t.Output()), withReference(sim, o))
 		if !errors.Is(err, context.Canceled) || got == nil {
 			t.Fatalf("%+v, %v", got, err)
 		}

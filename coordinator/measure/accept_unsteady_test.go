@@ -98,7 +98,7 @@ func (f *changingFabric) crowdedBlocks() {
 }
 
 func (f *changingFabric) accept(t *testing.T) *AcceptResult {
-	got, err := Accept(t.Context(), setupOn(f.Cluster, io.Discard), f.opts)
+	got, err := Accept(t.Context(), setupOn(f.Cluster, io.Discard), withReference(f.Cluster, f.opts))
 	if got == nil {
 		t.Fatal(err)
 	}

@@ -280,7 +280,7 @@ func playAccept(t *testing.T, h simcluster.History, withBackground bool) *accept
 		}
 	}
 	began := time.Now()
-	s.got, s.err = Accept(ctx, setupOn(sim, &s.progress), s.opts)
+	s.got, s.err = Accept(ctx, setupOn(sim, &s.progress), withReference(sim, s.opts))
 	s.ended = time.Since(began)
 	if s.got == nil {
 		t.Fatalf("rule 4: no verdict: %v\n%s", s.err, &s.progress)
@@ -328,8 +328,7 @@ func (s *acceptStory) requiredTests() []simulatedTest {
 
 // lacksLibrary reports whether a node cannot run a required test.
 func (s *acceptStory) lacksLibrary(node int) bool {
-	return s.opts.Memory != record.MemoryHost && slices.Contains(s.NoCUDA, node) ||
-		s.opts.Engine == record.NCCLEngine && slices.Contains(s.NoNCCL, node)
+	return s.opts.Memory != record.MemoryHost && (slices.Contains(s.NoCUDA, node) || slices.Contains(s.NoNCCL, node))
 }
 
 // Rule 1: a node passes only if every required test ran on it, and it still answered after the last.

@@ -117,7 +117,7 @@ func (s *partsStory) play(t *testing.T, withBackground bool) (r *accept.Report, 
 				slices.ContainsFunc(s.all(), func(f partFault) bool { return f.node == p.Node && f.index == p.Rail })
 		})
 	}
-	got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
+	got, err := Accept(t.Context(), setupOn(sim, io.Discard), withReference(sim, o))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -143,7 +143,7 @@ func TestBrokenLinksAtScale(t *testing.T) {
 		sim, ctx, stop := h.Start(t.Context(), "")
 		defer stop()
 		began := time.Now()
-		got, err := Accept(ctx, setupOn(sim, io.Discard), newAcceptOptions(t))
+		got, err := Accept(ctx, setupOn(sim, io.Discard), withReference(sim, newAcceptOptions(t)))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -54,7 +54,7 @@ func TestAcceptSaysWhatWasCovered(t *testing.T) {
 		sim, o := gpuAcceptance(t, 3, 2, limits)
 		sim.GPUs.NoNCCL, o.MinBothGBps, o.MinGBps = []int{0, 1, 2}, 40, 40
 		var progress strings.Builder
-		got, err := Accept(t.Context(), setupOn(sim, &progress), o)
+		got, err := Accept(t.Context(), setupOn(sim, &progress), withReference(sim, o))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +87,7 @@ func TestTimeoutsCountOnlyAgainstAGivenBudget(t *testing.T) {
 			defer stop()
 			o := newAcceptOptions(t)
 			o.Budget, o.StrictBudget = 5*time.Minute, strict
-			got, err := Accept(ctx, setupOn(sim, io.Discard), o)
+			got, err := Accept(ctx, setupOn(sim, io.Discard), withReference(sim, o))
 			if err != nil {
 				t.Fatal(err)
 			}

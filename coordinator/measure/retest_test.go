@@ -65,7 +65,7 @@ func retestPasses(t *testing.T, sim *simcluster.Cluster, o AcceptOptions, sugges
 	o.Out = t.TempDir()
 	o.Only, o.Expect = parseRetest(t, "accept", suggestion)
 	_, o.Soak = cutSoak(suggestion)
-	got, err := Accept(t.Context(), setupOn(sim, io.Discard), o)
+	got, err := Accept(t.Context(), setupOn(sim, io.Discard), withReference(sim, o))
 	if err != nil {
 		return false, err.Error()
 	}
@@ -262,19 +262,16 @@ func TestOnlyNeedsItsNodeAndAPartner(t *testing.T) {
 
 // Only the repaired node 3 has NCCL, so its neighbours give way to nodes 6 to 10.
 func TestPartnersWithoutNCCLReturnIfTheirSuccessorsFail(t *testing.T) {
-	for want, crashing := range map[string]int{"gpu006 gpu007 gpu008 gpu009": 10, "gpu002": 6} {
+	for want, firstFaulty := range map[string]int{"gpu006 gpu007 gpu008 gpu009": 10, "gpu002": 6} {
 		simulate(t, want, func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 11, 2, "")
 			sim.GPUs.NoNCCL = []int{0, 1, 2, 4, 5, 6, 7, 8, 9, 10}
-			sim.Fail = func(c simcluster.Command) error {
-				for node := crashing; node < sim.Nodes; node++ {
-					if err := crash(node)(c); err != nil {
-						return err
-					}
-				}
-				return nil
+			var faults []partFault
+			for node := firstFaulty; node < sim.Nodes; node++ {
+				faults = append(faults, partFault{kind: narrowNIC, node: node, index: node % 2, share: 0.3})
 			}
-			o.Only, o.MinGBps = []string{"gpu003"}, 1
+			plantParts(sim, faults...)
+			o.Only, o.MinGBps = []string{"gpu003"}, 40
 			got := mustAccept(t, sim, o)
 			var partners []string
 			for _, n := range got.Partners {

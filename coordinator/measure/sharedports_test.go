@@ -99,7 +99,6 @@ func TestAcceptanceOnSharedPorts(t *testing.T) {
 		simulate(t, fmt.Sprint("a slow port, ranks: ", ranks), func(t *testing.T) {
 			sim, o := gpuAcceptance(t, 6, ranks, "")
 			sim.PortOf, sim.SlowPorts = twoRanksPerPort, map[simcluster.Port]float64{{Node: 2}: 0.5}
-			o.MinGBps = 10
 			got := mustAccept(t, sim, o)
 			expectVerdict(t, got, record.Fail, "gpu002")
 		})
@@ -134,7 +133,7 @@ func TestAcceptanceOnSharedPorts(t *testing.T) {
 		estimate := (&acceptRun{launcher: &launcher{members: sim.Workers()}, opts: o}).estimate()
 		var log strings.Builder
 		began := time.Now()
-		got, err := Accept(t.Context(), setupOn(sim, &log), o)
+		got, err := Accept(t.Context(), setupOn(sim, &log), withReference(sim, o))
 		if err != nil {
 			t.Fatal(err)
 		}
