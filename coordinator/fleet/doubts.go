@@ -3,6 +3,7 @@ package fleet
 import (
 	"fmt"
 
+	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -38,6 +39,12 @@ func (in *Input) doubts(found []record.Finding, b builds) (out []record.Finding)
 			add(f.Node, f.Subject, f.Got, f.Remedy)
 		case narrowPorts == 1: // several links do not lose lanes alike
 			add(f.Node, f.Subject, f.Got+": it has either lost two lanes or a splitter cable", statePorts)
+		}
+	}
+	uncabled := in.Profile.Uncabled(in.Topologies)
+	for _, t := range in.Topologies {
+		if names := uncabled.InDoubt(t.Node); names != "" {
+			add(t.Node, "data ports", names+" down: either uncabled or dead", profile.UncabledRemedy)
 		}
 	}
 	for _, n := range in.Nodes {

@@ -1,7 +1,6 @@
 package profile
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -87,6 +86,21 @@ func (u Uncabled) Has(node, device string) bool {
 	return slices.ContainsFunc(u[node].nics, func(x record.NIC) bool { return x.Name == device })
 }
 
+// UncabledRemedy is the step for ports that are either uncabled or dead.
+const UncabledRemedy = "connect the ports, or if they are unused on purpose, state the data ports with --network or NCCL_IB_HCA"
+
+// InDoubt names the NICs of a node that may as well be dead, because nobody has stated its ports. It returns "" if there are none.
+func (u Uncabled) InDoubt(node string) string {
+	if !u[node].unstated {
+		return ""
+	}
+	return nicNames(u[node].nics)
+}
+
+func nicNames(nics []record.NIC) string {
+	return strings.Join(sliceutil.Map(nics, func(x record.NIC) string { return x.Name }), ", ")
+}
+
 // Drop removes the findings about uncabled NICs.
 func (u Uncabled) Drop(found []record.Finding) []record.Finding {
 	return slices.DeleteFunc(found, func(f record.Finding) bool {
@@ -106,20 +120,16 @@ func (u Uncabled) Excuse(found []record.Finding) []record.Finding {
 		if named[f.Node] || len(u[f.Node].nics) == 0 || !hasLine && !u.Has(f.Node, f.Device.Name) {
 			continue
 		}
-		names := sliceutil.Map(u[f.Node].nics, func(x record.NIC) string { return x.Name })
-		got := fmt.Sprintf("%s (down, and beyond the profile's number of ports)", strings.Join(names, ", "))
+		got := nicNames(u[f.Node].nics) + " (down, and beyond the profile's number of ports)"
 		if hasLine {
 			got += "; " + f.Got
 		}
 		*f = record.Finding{ID: findingid.OtherPorts, Verdict: record.NA, Node: f.Node, Subject: "not judged", Got: got}
 		switch own := u[f.Node]; {
-		case own.unstated:
-			f.Subject, f.Verdict, f.State, f.Want = "data ports", record.Warn, record.InDoubt, "all ports beside GPUs up"
-			f.Got = strings.Join(names, ", ") + " down: either uncabled or dead"
-			f.Remedy = "connect the ports, or if they are unused on purpose, state the data ports with --network or NCCL_IB_HCA"
-			if own.wasInUse() {
-				f.Verdict, f.Got = record.Fail, strings.Join(names, ", ")+" down, although an address or an earlier link shows a use"
-			}
+		case own.unstated && own.wasInUse():
+			lost := sliceutil.Filter(own.nics, func(x record.NIC) bool { return x.WasInUse })
+			f.Verdict, f.Subject, f.Want, f.Remedy = record.Fail, "data ports", "all ports beside GPUs up", UncabledRemedy
+			f.Got = nicNames(lost) + " down, although an address or an earlier link shows a use"
 		case own.doubtful:
 			f.Verdict, f.Want = record.Warn, "all ports beside GPUs up"
 			f.Remedy = "if these are unused on purpose, name the data ports in NCCL_IB_HCA; otherwise see busbw check without --profile"

@@ -7,7 +7,6 @@ line_gbps: 1600
 excused:
   data ports: one node cannot tell an uncabled NIC from a dead one
   healthy: one node cannot tell an uncabled NIC from a dead one
-  one down with auto: one node cannot tell an uncabled NIC from a dead one
 gpu: {product: NVIDIA H100 80GB HBM3, device: 0x2330, cc: 90, gen: 5, links: 18, mbps: 26562, driver: "remote=2"}
 gpus:
   - {pci: "0000:1b:00.0", numa: 0, switches: s0}
