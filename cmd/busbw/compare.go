@@ -69,11 +69,21 @@ impossible data, or under --fail-if a regression or a crash.`,
 	fl.StringVar(&f.margin, "margin", "2%", "smallest change that counts as a difference, in percent")
 	fl.StringVar(&f.failIf, "fail-if", "", "slower=5%: exit 3 if a size is significantly slower by that much, or has lost its result")
 	fl.StringVar(&f.wire, "wire", "", "line rate per rank in GB/s, for results that do not record one")
-	formatFlag(fl, &f.format, withPage(compare.CompareFormats()))
+	formatFlag(fl, &f.format, compareFormats())
 	return cmd
 }
 
 func (f *compareFlags) run(out, errs io.Writer, args []string) error {
+	var gate compare.Gate
+	end := f.judge(out, errs, args, &gate)
+	if f.format == fmtutil.JUnitFormat {
+		return writeGateJUnit(out, &gate, end)
+	}
+	return end
+}
+
+// judge compares the inputs, fills in gate, and writes every format but JUnit.
+func (f *compareFlags) judge(out, errs io.Writer, args []string, gate *compare.Gate) error {
 	o, threshold, err := f.parse()
 	if err != nil {
 		return usageError{err}
@@ -81,7 +91,7 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	if pair, err := f.readAcceptances(errs, args); err != nil {
 		return err
 	} else if pair != nil {
-		return f.compareAcceptances(out, errs, pair, o)
+		return f.compareAcceptances(out, errs, pair, o, gate)
 	}
 	var sides []compare.Side
 	var from []string // the argument of each side
@@ -106,33 +116,33 @@ func (f *compareFlags) run(out, errs io.Writer, args []string) error {
 	noteOmittedNetwork(errs, from)
 	c, err := compare.Compare(sides, o)
 	if f.failIf != "" && errors.Is(err, compare.ErrLost) {
-		fmt.Fprintln(errs, "busbw: regression:", textfmt.SanitizeText(err.Error()))
-		return errFound
+		return failGate(errs, gate, textfmt.SanitizeText(err.Error()))
 	}
 	if err != nil {
 		return err
 	}
-	var gate compare.Gate
 	sharesSetting := len(c.Sides) == len(sides)
 	if f.failIf != "" && sharesSetting {
-		gate = compare.ApplyGate(c, threshold)
+		*gate = compare.ApplyGate(c, threshold)
 	} else {
 		gate.Conclusion = c.Conclude()
 	}
-	if err := f.write(out, errs, c, &gate); err != nil {
+	if err := f.write(out, errs, c, gate); err != nil {
 		return err
 	}
 	if f.failIf != "" && !sharesSetting {
 		return fmt.Errorf("--fail-if: %w: the inputs share no setting; choose one run of each, as FILE#2", compare.ErrNothingInCommon)
 	}
-	return gateError(errs, &gate)
+	return gateError(errs, gate)
 }
 
 // write prints a comparison. What its format has no place for goes to errs.
 func (f *compareFlags) write(out, errs io.Writer, c *compare.Comparison, gate *compare.Gate) (err error) {
-	if f.format == fmtutil.HTMLFormat {
+	switch f.format {
+	case fmtutil.JUnitFormat:
+	case fmtutil.HTMLFormat:
 		err = render.WriteComparison(out, c.Overview())
-	} else {
+	default:
 		err = c.Render(out, f.format)
 	}
 	if err != nil {
@@ -153,6 +163,13 @@ func (f *compareFlags) write(out, errs io.Writer, c *compare.Comparison, gate *c
 // withPage adds the HTML page, which package render writes, to the formats of package compare.
 func withPage(formats []string) []string { return append(formats, fmtutil.HTMLFormat) }
 
+// failGate is gateError for a regression that leaves no rows to compare.
+func failGate(errs io.Writer, gate *compare.Gate, regression string) error {
+	gate.Regressions = []string{regression}
+	gate.Conclusion.Fail(regression)
+	return gateError(errs, gate)
+}
+
 // gateError prints the regressions, and returns the error that sets the exit status of a comparison.
 func gateError(errs io.Writer, gate *compare.Gate) error {
 	for _, r := range gate.Regressions {
@@ -172,11 +189,14 @@ func gateError(errs io.Writer, gate *compare.Gate) error {
 }
 
 func (f *compareFlags) parse() (o compare.CompareOptions, gate float64, err error) {
-	if err := checkFormat(f.format, withPage(compare.CompareFormats())); err != nil {
+	if err := checkFormat(f.format, compareFormats()); err != nil {
 		return o, 0, err
 	}
 	if o.Margin, err = percent(f.margin); err != nil {
 		return o, 0, fmt.Errorf("--margin %q: %w", f.margin, err)
+	}
+	if f.format == fmtutil.JUnitFormat && f.failIf == "" {
+		return o, 0, errors.New("--format junit reports a gate: add --fail-if, for example --fail-if slower=5%")
 	}
 	if f.failIf != "" {
 		o.Gated = true

@@ -10,6 +10,7 @@ import (
 
 	"busbw/coordinator/accept/diff"
 	"busbw/reports/compare"
+	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -58,24 +59,23 @@ func (f *compareFlags) readAcceptances(errs io.Writer, args []string) (*acceptan
 }
 
 // compareAcceptances writes the comparison of two acceptances, and returns the error that sets the exit status.
-func (f *compareFlags) compareAcceptances(out, errs io.Writer, pair *acceptancePair, o compare.CompareOptions) error {
+func (f *compareFlags) compareAcceptances(out, errs io.Writer, pair *acceptancePair, o compare.CompareOptions, gate *compare.Gate) error {
 	c := diff.Compare(pair.reports[0], pair.reports[1], o.Margin)
 	var err error
 	if f.summarizes() {
 		err = diff.Formats().Write(out, f.format, c)
-	} else {
+	} else if f.format != fmtutil.JUnitFormat {
 		noteOmittedNetwork(errs, pair.dirs)
 		err = f.writeMeasurements(out, pair, o)
 	}
-	end := c.Conclude()
+	gate.Conclusion = c.Conclude()
 	switch {
 	case err != nil:
 		return err
-	case end.Failed():
+	case gate.Conclusion.Failed():
 		return errFound
 	case f.failIf != "" && c.HasNewErrors():
-		fmt.Fprintln(errs, "busbw: regression: tests failed to run in", textfmt.SanitizeCell(pair.reports[1].Label))
-		return errFound
+		return failGate(errs, gate, "tests failed to run in "+textfmt.SanitizeCell(pair.reports[1].Label))
 	case f.failIf != "":
 		return fmt.Errorf("--fail-if: %w; for a gate, accept with the profile that this prints: busbw profile learn %s",
 			diff.ErrOneSample, textfmt.ShellQuote(filepath.Join(pair.dirs[0], "results.jsonl.zst")))

@@ -83,6 +83,7 @@ func expectGate(t *testing.T, name string, want int, unjudged string, files ...s
 	if status != want || !strings.Contains(named, unjudged) || (named == "") != (unjudged == "") {
 		t.Errorf("%s: exit status %d, expected %d and %q as not judged, in: %s", name, status, want, unjudged, conclusion)
 	}
+	expectGateJUnit(t, name, want, files...)
 }
 
 func TestGateOnLogs(t *testing.T) {

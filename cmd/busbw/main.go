@@ -77,6 +77,9 @@ func nameProcess() {
 
 func run(ctx context.Context, args []string) int {
 	root := rootCommand()
+	if err := refuseMpirunArgs(root, args); err != nil {
+		return exitCode(err)
+	}
 	root.SetArgs(getoptArgs(root, args))
 	out := ignoreBrokenPipe(os.Stdout)
 	root.SetOut(out)
@@ -125,7 +128,7 @@ Run "busbw help COMMAND" for details, and "busbw help nccl-variables" for the va
 		Example: `  busbw run                                            # measure a small cluster on this machine
   busbw run --ssh a,b --engine nccl -e 1G              # measure NCCL on two nodes
   busbw accept --ssh 'gpu-[01-16]' --profile hgx-h100-ndr
-  busbw sweep --ssh 'gpu-[01-16]' --engine nccl --env NCCL_ALGO=Ring,Tree
+  busbw sweep --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree
   busbw plan --profile hgx-h100-ndr --nodes 16,64,512  # predict larger clusters
   busbw import --profile hgx-h100-ndr all_reduce.log   # judge a log of nccl-tests`,
 		SilenceErrors: true,

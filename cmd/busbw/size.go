@@ -97,14 +97,21 @@ func (f *sizeFlags) sizeList() (out []int64, err error) {
 	return slices.Compact(out), nil
 }
 
-// noteEarlyEnd says where the sizes end, if that is below the -e that the user gave.
 func (f *sizeFlags) noteEarlyEnd(errs io.Writer, fl *pflag.FlagSet) {
+	if note := f.earlyEndNote(fl); note != "" {
+		fmt.Fprintln(errs, "busbw: note:", note)
+	}
+}
+
+// earlyEndNote says where the sizes end, if that is below the -e that the user gave. Otherwise it returns "".
+func (f *sizeFlags) earlyEndNote(fl *pflag.FlagSet) string {
 	sizes, err := f.sizeList()
 	if err != nil || f.sizes != nil || !fl.Changed("maxbytes") {
-		return
+		return ""
 	}
 	if last := size(slices.Max(sizes)); last < f.maxBytes {
-		fmt.Fprintf(errs, "busbw: note: the sizes end at %s, because the next would exceed -e %s; "+
-			"to include that size, change -b or -f, or use --sizes\n", &last, &f.maxBytes)
+		return fmt.Sprintf("the sizes end at %s, because the next would exceed -e %s; "+
+			"to include that size, change -b or -f, or use --sizes", &last, &f.maxBytes)
 	}
+	return ""
 }

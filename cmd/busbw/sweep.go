@@ -26,6 +26,7 @@ type sweepFlags struct {
 	env, files     []string
 	axes           [3]settings.Axis // --library, --register and --graphs
 	engine         string           // of a new sweep, unless its matrix names one
+	matrixText     []byte
 	matrix, margin string
 	format, resume string
 }
@@ -52,10 +53,11 @@ called faster if the difference is significant after correcting for all tests, a
 If --env crosses NCCL_ALGO or NCCL_PROTO with other variables, those are also tried alone.
 
 The effective settings are read back from the ranks. A variant without effect is reported as such
-and cannot win. With --engine nccl, any NCCL_*, FI_*, OFI_NCCL_* or UCX_* variable can be swept,
-plugins included, and so can the library itself, buffer registration and CUDA graphs. Each launch
-starts new processes, and the effective values come from NCCL's log. The default engine is busbw's
-own, whose results do not carry over to NCCL; for its variables, see busbw help nccl-variables.
+and cannot win. Any NCCL_*, FI_*, OFI_NCCL_* or UCX_* variable can be swept, plugins included, and so
+can the library itself, buffer registration and CUDA graphs. Each launch starts new processes.
+
+A sweep measures NCCL if the nodes have it and a GPU for each rank. Otherwise it says so, and measures
+busbw's native engine; for the variables of that engine, see busbw help nccl-variables.
 
 Results are stored in a directory, one file per variant, which busbw compare and busbw report read.
 Continue an interrupted sweep with --resume.
@@ -67,12 +69,12 @@ A --matrix file is YAML (see docs/reference/sweep.md):
 
 Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified, or the baseline always
 fails and a variant cures that.`,
-		Example: `  busbw sweep --engine nccl --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree,NVLSTree
+		Example: `  busbw sweep --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree,NVLSTree
   busbw sweep --as all_reduce_perf -b 8 -e 1M -f 2 --env NCCL_PROTO=LL,LL128  # queued, as in a job
-  busbw sweep --engine nccl -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
-  busbw sweep --engine nccl -g 8 --library /opt/nccl-2.30/lib    # against the installed NCCL
-  busbw sweep --engine nccl -g 8 --matrix settings.yaml --op all_reduce,broadcast --launches 10
-  busbw sweep --engine nccl --join 10.0.0.1 --secret-file key --file old=old.env --file new=new.env
+  busbw sweep -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
+  busbw sweep -g 8 --library /opt/nccl-2.30/lib    # against the installed NCCL
+  busbw sweep -g 8 --matrix settings.yaml --op all_reduce,broadcast --launches 10
+  busbw sweep --join 10.0.0.1 --secret-file key --file old=old.env --file new=new.env
   busbw sweep --local 1x2 --env NCCL_ALGO=Ring,Tree --sizes 8,1M    # a trial that needs no GPU
   busbw sweep --resume results/20261130-101500-3f2a-sweep`,
 		Args: noArgs,
@@ -91,19 +93,19 @@ fails and a variant cures that.`,
 	}
 	fl.StringVar(&f.matrix, "matrix", "", "YAML file that defines the variants")
 	fl.StringArrayVar(&f.files, "file", nil, "NAME=FILE: a named variant, from a file of NAME=VALUE or -x NAME=VALUE lines")
-	fl.StringVar(&f.engine, "engine", record.NativeEngine, "one of "+strings.Join(settings.Engines(), ", "))
-	setValues(fl, "engine", settings.Engines())
+	fl.StringVar(&f.engine, "engine", autoEngine, "nccl, native, or auto: NCCL if the nodes have it and a GPU for each rank")
+	setValues(fl, "engine", append(settings.Engines(), autoEngine))
 	fl.IntVar(&f.Manifest.Launches, "launches", 0, "launches per variant (0: enough for significance, at least 6)")
 	fl.IntVar(&f.Manifest.AALaunches, "aa", 6, "initial launches of the baseline, to measure noise (0: none)")
 	fl.Uint64Var(&f.Manifest.Seed, "seed", 0, "seed of the random order (0: a new one, which is stored)")
 	fl.DurationVar(&f.Budget, "budget", 0, "total time limit; launches are dropped to meet it (0: no limit)")
 	fl.StringVar(&f.margin, "margin", defaultMargin, "smallest difference to report, in percent")
 	f.addCaseFlags(fl)
-	fl.Lookup("maxbytes").Usage += "; with --engine nccl, the default is " + ncclMaxBytes
-	fl.Lookup("stepfactor").Usage = "size multiplier; 1 uses -i instead; with --engine nccl, the default is " + ncclStepFactor
+	fl.Lookup("maxbytes").Usage += "; on NCCL, the default is " + new(size(ncclMaxBytes)).String()
+	fl.Lookup("stepfactor").Usage = fmt.Sprint("size multiplier; 1 uses -i instead; on NCCL, the default is ", ncclStepFactor)
 	fl.Lookup("inplace").Usage = "out, in or both (default out; both for --as)" // a sweep has no --format nccl
 	f.addNodeFlags(cmd, trialShape)
-	fl.Lookup("local").Usage += localOnNCCL
+	fl.Lookup("local").Usage += "; with several GPUs, the default is one node with a rank for each"
 	f.addWaitFlags(fl)
 	formatFlag(fl, &f.format, sweepFormats())
 	fl.StringVar(&f.Dir, "output", "", "results directory (default results/TIME-ID-sweep)")
@@ -140,11 +142,9 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 	if err := f.checkSameTests(given); err != nil {
 		return usageError{err}
 	}
-	hasStoredRanks := f.Resume && !f.cluster.onlyTask
-	if !hasStoredRanks && f.fitLocalToNCCL(cmd.Context(), cmd.Flags(), &f.placeFlags) && !f.Resume {
-		f.Manifest.Flags["local"] = []string{f.local}
+	if err := f.fitLocal(cmd.Context(), cmd.Flags()); err != nil {
+		return err
 	}
-	f.noteEarlyEnd(cmd.ErrOrStderr(), cmd.Flags())
 	f.resumeName(f.Manifest.Hosts)
 	got, end := measure.Sweep(cmd.Context(), f.setup(cmd.ErrOrStderr()), f.SweepOptions)
 	if got == nil {

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -23,7 +25,7 @@ import (
 
 // The defaults of -e and -f on NCCL. Its best algorithm can change from one power of two to the next, and still does
 // at hundreds of MiB.
-const ncclMaxBytes, ncclStepFactor = "1G", "2"
+const ncclMaxBytes, ncclStepFactor = 1 << 30, 2
 
 // plan turns the flags into variants, and builds a request for each. A resumed sweep keeps its original variants.
 func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
@@ -37,33 +39,54 @@ func (f *sweepFlags) plan(fl *pflag.FlagSet) error {
 	if f.Resume {
 		return f.buildRequests(fl)
 	}
-	matrix, err := f.settings()
-	if err != nil {
-		return err
-	}
-	if f.isChosen(fl, "engine") && matrix.Engine != f.engine {
-		return fmt.Errorf("%s has engine: %.40s, but the command line selects %s: remove that key, or give the same --engine",
-			f.matrix, textfmt.Printable(matrix.Engine), f.engine)
-	}
-	// Set as flags, the sizes are stored, and sweeps that were stored without them resume with their own.
-	if matrix.Engine == record.NCCLEngine && !fl.Changed("sizes") && !fl.Changed("stepbytes") {
-		for name, value := range map[string]string{"maxbytes": ncclMaxBytes, "stepfactor": ncclStepFactor} {
-			if f.isChosen(fl, name) {
-				continue
-			}
-			if err := fl.Set(name, value); err != nil {
-				return err
-			}
+	if f.matrix != "" {
+		var err error
+		if f.matrixText, err = readMatrixText(f.matrix); err != nil {
+			return fmt.Errorf("--matrix: %w", err)
 		}
 	}
-	m.Engine, m.Flags, m.Version = matrix.Engine, storedFlags(fl), version
-	f.Replan = func(nodesSet []string) (measure.SweepOptions, error) {
-		matrix.NodesSet = nodesSet
-		err := f.expand(matrix, fl)
-		return f.SweepOptions, err
+	matrix, err := f.settings(f.engine)
+	switch {
+	case err != nil:
+		return err
+	case f.engine != autoEngine && matrix.Engine != f.engine:
+		return fmt.Errorf("%s has engine: %.40s, but the command line selects %s: remove that key, or give the same --engine",
+			f.matrix, textfmt.Printable(matrix.Engine), f.engine)
+	case matrix.Engine == autoEngine:
+		return f.planEitherEngine(fl)
 	}
-	matrix.NodesSet = matrix.Names() // until the nodes have answered, a variant that only unsets a variable may differ
-	return f.expand(matrix, fl)
+	f.Replan = f.replanner(fl, matrix)
+	f.SweepOptions, err = f.Replan(matrix.Engine, matrix.Names())
+	return err
+}
+
+// replanner returns the Replan of a sweep that has a matrix for each engine that it may use. Until the nodes have answered, call
+// it with all names of the matrix, because a variant that only unsets a variable may differ from the baseline.
+func (f *sweepFlags) replanner(fl *pflag.FlagSet, matrices ...*settings.Matrix) measure.Replanner {
+	return func(engine string, nodesSet []string) (measure.SweepOptions, error) {
+		matrix := matrices[slices.IndexFunc(matrices, func(m *settings.Matrix) bool { return m.Engine == engine })]
+		matrix.NodesSet = nodesSet
+		planned := *f // the defaults of one engine must not reach the other
+		planned.Manifest.Engine, planned.Manifest.Flags, planned.Manifest.Version = engine, storedFlags(fl), version
+		if engine == record.NCCLEngine && !fl.Changed("sizes") && !fl.Changed("stepbytes") {
+			planned.useNCCLSizes(fl)
+		}
+		err := planned.expand(matrix, fl)
+		return planned.SweepOptions, err
+	}
+}
+
+// useNCCLSizes applies the defaults of -e and -f on NCCL. They are stored as flags, so that sweeps that were stored without them
+// resume with their own.
+func (f *sweepFlags) useNCCLSizes(fl *pflag.FlagSet) {
+	if !f.isChosen(fl, "maxbytes") {
+		f.maxBytes = ncclMaxBytes
+		f.Manifest.Flags["maxbytes"] = []string{f.maxBytes.String()}
+	}
+	if !f.isChosen(fl, "stepfactor") {
+		f.factor = ncclStepFactor
+		f.Manifest.Flags["stepfactor"] = []string{strconv.Itoa(f.factor)}
+	}
 }
 
 // expand turns a matrix into variants and their requests.
@@ -110,6 +133,9 @@ func (f *sweepFlags) buildRequests(fl *pflag.FlagSet) error {
 		slices.ContainsFunc(m.Variants, func(v settings.Variant) bool { return v.Settings[settings.GraphsName] != "" })
 	if pipelined {
 		f.Notes = append(f.Notes, "all variants are timed with -z 0, which CUDA graphs need")
+	}
+	if note := f.earlyEndNote(fl); note != "" {
+		f.Notes = append(f.Notes, note)
 	}
 	for _, v := range m.Variants {
 		if _, set := v.Env[ncclenv.AlgoName]; set && named && m.Engine == record.NativeEngine {
@@ -173,22 +199,27 @@ func applyVariant(req *bench.Request, v settings.Variant) {
 	req.Given = slices.AppendSeq(slices.Clone(v.Given), maps.Keys(v.Env)) // manifests of older releases have only Env
 }
 
-// settings returns the matrix that --matrix, --env and --file describe.
-func (f *sweepFlags) settings() (m *settings.Matrix, err error) {
-	m = &settings.Matrix{Engine: f.engine}
+// readMatrixText reads the file of --matrix once, because it may be a pipe.
+func readMatrixText(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, 1<<20)) // more than settings.ReadMatrix accepts
+}
+
+// settings returns the matrix that --matrix, --env and --file describe. engine applies unless the file of --matrix names one.
+func (f *sweepFlags) settings(engine string) (m *settings.Matrix, err error) {
+	m = &settings.Matrix{Engine: engine}
 	if f.matrix != "" {
-		file, err := os.Open(f.matrix)
-		if err != nil {
-			return nil, fmt.Errorf("--matrix: %w", err)
-		}
-		defer file.Close()
 		beside := func(name string) ([]byte, error) {
 			if !filepath.IsAbs(name) {
 				name = filepath.Join(filepath.Dir(f.matrix), name)
 			}
 			return settings.ReadFile(name)
 		}
-		if m, err = settings.ReadMatrix(file, m.Engine, beside, os.LookupEnv); err != nil {
+		if m, err = settings.ReadMatrix(bytes.NewReader(f.matrixText), engine, beside, os.LookupEnv); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.matrix, err)
 		}
 	}

@@ -89,17 +89,24 @@ func (b *Bench) whyNotInGPU(g launch.GPUs, ranks int) string {
 	return fmt.Sprintf("%s for %d ranks (--memory gpu shares them)", textfmt.Count(distinct, "GPU"), ranks)
 }
 
-// sharingGaps returns a note if ranks share a GPU, also those of different nodes on one machine.
-func sharingGaps(nodes []launch.OpenReply) record.Gaps {
-	type device struct{ machine, uuid string }
-	users := map[device]int{}
+// A gpuID identifies a GPU among those of all nodes.
+type gpuID struct{ machine, uuid string }
+
+// gpuUsers returns the number of ranks on each GPU.
+func gpuUsers(nodes []launch.OpenReply) map[gpuID]int {
+	users := map[gpuID]int{}
 	for _, n := range nodes {
 		for _, id := range n.GPUs.IDs {
-			users[device{cmp.Or(n.Kernel, n.Machine), id}]++
+			users[gpuID{cmp.Or(n.Kernel, n.Machine), id}]++
 		}
 	}
+	return users
+}
+
+// sharingGaps returns a note if ranks share a GPU, also those of different nodes on one machine.
+func sharingGaps(nodes []launch.OpenReply) record.Gaps {
 	ranks, gpus := 0, 0
-	for _, n := range users {
+	for _, n := range gpuUsers(nodes) {
 		if n > 1 {
 			ranks, gpus = ranks+n, gpus+1
 		}

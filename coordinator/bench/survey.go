@@ -10,13 +10,14 @@ import (
 
 // Abilities describes what a node's ranks can use.
 type Abilities struct {
-	NoGPUs     string // why they cannot use GPU memory; "" if they can
-	Remedy     string // for NoGPUs
-	NoKernels  string // why only NCCL can use their GPUs; "" if the native engine can too
-	SharesGPUs bool   // there are fewer GPUs than ranks
-	NoNCCL     string // why NCCL cannot be loaded; "" if it can
-	NCCL       string // its version
-	QueuePairs bool   // they have RDMA ports with RC queue pairs
+	NoGPUs         string // why they cannot use GPU memory; "" if they can
+	Remedy         string // for NoGPUs
+	NoKernels      string // why only NCCL can use their GPUs; "" if the native engine can too
+	SharesGPUs     bool   // there are fewer GPUs than ranks
+	SharesWithNode bool   // another node on the same machine uses one of their GPUs
+	NoNCCL         string // why NCCL cannot be loaded; "" if it can
+	NCCL           string // its version
+	QueuePairs     bool   // they have RDMA ports with RC queue pairs
 }
 
 // Survey returns the abilities of each node. It replaces Open: nothing can be measured on the launch afterwards.
@@ -31,7 +32,7 @@ func (b *Bench) Survey(ctx context.Context, session commander) ([]Abilities, err
 	if err != nil {
 		return nil, err
 	}
-	out := make([]Abilities, len(opened))
+	out, users := make([]Abilities, len(opened)), gpuUsers(opened)
 	for i, r := range opened {
 		out[i] = Abilities{
 			NoGPUs:     textfmt.Clean(r.GPUs.None, 400),
@@ -41,6 +42,9 @@ func (b *Bench) Survey(ctx context.Context, session commander) ([]Abilities, err
 			NoNCCL:     textfmt.Clean(libraries[i].None, 400),
 			NCCL:       textfmt.Clean(libraries[i].Version, 40),
 			QueuePairs: r.RDMA.None == "" && len(r.RDMA.Rails) > 0,
+		}
+		for id, own := range gpuUsers(opened[i : i+1]) {
+			out[i].SharesWithNode = out[i].SharesWithNode || users[id] > own
 		}
 		if out[i].NoGPUs == "" && len(r.GPUs.Own) != b.Nodes[i].Ranks {
 			out[i].NoGPUs = "it did not report a GPU for each rank"

@@ -23,16 +23,20 @@ import (
 
 // SweepOptions configure busbw sweep.
 type SweepOptions struct {
-	Manifest Manifest         // in a new sweep, Launches and Seed are chosen if they are 0
-	Requests []*bench.Request // one per variant
-	Notes    []string         // notes about the variants
-	Margin   float64          // the smallest change that counts
-	Budget   time.Duration    // 0: no limit
-	Dir      string           // "": a new directory in ./results
-	Resume   bool             // Manifest was read from Dir
-	// Replan, if not nil, returns the options of a new sweep again, for nodes that set the named variables themselves.
-	Replan func(nodesSet []string) (SweepOptions, error)
+	Manifest  Manifest         // in a new sweep, Launches and Seed are chosen if they are 0
+	Requests  []*bench.Request // one per variant
+	Notes     []string         // notes about the variants
+	Margin    float64          // the smallest change that counts
+	Budget    time.Duration    // 0: no limit
+	Dir       string           // "": a new directory in ./results
+	Resume    bool             // Manifest was read from Dir
+	Replan    Replanner        // nil unless the sweep is new
+	Auto      *AutoEngine      // if not nil, the nodes decide the engine, and the fields above are provisional
+	WhyNative string           // why the sweep is on the native engine, unless the user has named it
 }
+
+// A Replanner returns the options of a new sweep again, for an engine and for nodes that set the named variables themselves.
+type Replanner func(engine string, nodesSet []string) (SweepOptions, error)
 
 // sweep is the state of a running sweep.
 type sweep struct {
@@ -44,7 +48,6 @@ type sweep struct {
 	failures    map[int]int     // number of failed launches, by file
 	aaLimit     int             // number of A/A launches that fit the budget
 	bar         *terminal.Bar
-	noted       bool // compare.NativeSweepNote was printed
 	headed      bool // the header of the baseline was printed
 }
 
@@ -115,31 +118,24 @@ func (s *sweep) create(now time.Time) {
 	s.Dir = cmp.Or(s.Dir, filepath.Join("results", now.Format("20060102-150405")+"-"+m.Run+"-sweep"))
 }
 
-// noteNativeOnGPUs prints compare.NativeSweepNote once, if the sweep is on the native engine.
-func (s *sweep) noteNativeOnGPUs() {
-	if s.Manifest.Engine != record.NCCLEngine && !s.noted {
-		s.noted = true
-		s.printNotes([]string{compare.NativeSweepNote})
-	}
-}
-
 // adaptToNodes takes the variables of the workers and their files into account, and prints the notes that precede the sweep.
-func (s *sweep) adaptToNodes(ctx context.Context) (err error) {
+func (s *sweep) adaptToNodes(ctx context.Context) error {
 	first := s.describe(ctx, s.members[0])
-	if first.GPUs > 0 {
-		s.noteNativeOnGPUs()
-	}
 	if s.opts.Replan != nil {
+		engine, err := s.chooseEngine(ctx)
+		if err != nil {
+			return err
+		}
 		var names []string
 		for _, info := range append(s.describeAll(ctx, s.members[1:]), first) {
 			for _, d := range info.Defaults {
 				names = textfmt.AppendUnique(names, d.Name)
 			}
 		}
-		if s.opts, err = s.opts.Replan(names); err != nil {
+		if s.opts, err = s.opts.Replan(engine, names); err != nil {
 			return UsageError{err}
 		}
-		s.Manifest.Variants = s.opts.Manifest.Variants
+		s.Manifest.Engine, s.Manifest.Flags, s.Manifest.Variants = engine, s.opts.Manifest.Flags, s.opts.Manifest.Variants
 	}
 	s.printNotes(s.opts.Notes)
 	s.noteMissingPlugin(ctx)
@@ -389,9 +385,6 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 			}
 			got = append(got, omitDefaults(r, w.omitted))
 		}
-	}
-	if len(got) > 0 && got[0].InGPU() { // the first node may have had no GPU on its PCI bus, as in some virtual machines
-		s.noteNativeOnGPUs()
 	}
 	took := time.Since(start)
 	if err := file.add(x.launch, got); err != nil {

@@ -121,7 +121,7 @@ func (s *sweep) measureAdvice(ctx context.Context, t *compare.Tuning, began time
 	}
 	l := *s.launcher
 	l.runID = result.Manifest.Run
-	c := &sweep{launcher: &l, SweepResult: result, opts: s.opts, noted: s.noted, headed: s.headed,
+	c := &sweep{launcher: &l, SweepResult: result, opts: s.opts, headed: s.headed,
 		workloads: []workload{s.workloads[0], s.advisedWorkload(t.Advice)}}
 	defer func() { err = errors.Join(err, c.close()) }()
 	if err := c.readFiles(dir); err != nil {

@@ -17,6 +17,7 @@ var ErrLost = errors.New("lost its results")
 
 // Gate is the verdict of --fail-if. It passes unless it has regressions, is undecided, or its conclusion has failed.
 type Gate struct {
+	Cases       []GateCase // one for each variant and row
 	Regressions []string
 	Undecided   string                // why the lack of regressions is no pass, and what to do
 	Hidden      string                // of a pass: the losses beyond the threshold that noise could hide
@@ -26,7 +27,7 @@ type Gate struct {
 
 // ApplyGate judges whether a variant takes longer than the baseline by the fraction by.
 func ApplyGate(c *Comparison, by float64) Gate {
-	g := Gate{Regressions: c.Regressions(by), Conclusion: c.Conclude()}
+	g := Gate{Cases: c.gateCases(by), Regressions: c.Regressions(by), Conclusion: c.Conclude()}
 	end := &g.Conclusion
 	slow := c.significantLosses(by)
 	if c.past != nil {
@@ -93,16 +94,32 @@ func (c *Cell) takesLongerThan(other *Cell, by float64) bool {
 func (c *Comparison) significantLosses(by float64) (found losses) {
 	for _, r := range sliceutil.Pointers(c.Rows) {
 		for side := 1; side < len(r.Cells); side++ {
-			switch x := &r.Cells[side]; {
-			case x.hasOtherMethod:
-			case x.Verdict == Slower && extraTime(*x.Change) >= by:
-				found = append(found, loss{c.cellName(r, side) + ": takes " + textfmt.Percent(extraTime(*x.Change)) + " longer", []*Row{r}})
-			case x.MeanLoss != nil && extraTime(x.MeanLoss.Change) >= by:
-				found = append(found, loss{c.cellName(r, side) + ": " + x.MeanLoss.text(), []*Row{r}})
+			if text := r.Cells[side].lossText(by); text != "" {
+				found = append(found, loss{c.cellName(r, side) + ": " + text, []*Row{r}})
 			}
 		}
 	}
 	return found
+}
+
+// lossText describes the cell's significant loss of at least the fraction by, or returns "".
+func (c *Cell) lossText(by float64) string {
+	switch {
+	case c.hasOtherMethod:
+	case c.Verdict == Slower && extraTime(*c.Change) >= by:
+		return "takes " + textfmt.Percent(extraTime(*c.Change)) + " longer"
+	case c.MeanLoss != nil && extraTime(c.MeanLoss.Change) >= by:
+		return c.MeanLoss.text()
+	}
+	return ""
+}
+
+// faultText says why a variant lacks a valid measurement where the baseline has one, or returns "".
+func (r *Row) faultText(side int) string {
+	if x := &r.Cells[side]; !r.Cells[0].invalid() && (x.Verdict == Wrong || x.Verdict == Beyond || x.Verdict == Failed) {
+		return x.Verdict + ", " + x.Why
+	}
+	return ""
 }
 
 func (c *Comparison) cellName(r *Row, side int) string {
@@ -145,8 +162,8 @@ func (c *Comparison) Regressions(by float64) (found []string) {
 	found = append(found, c.significantLosses(by).texts()...)
 	for _, r := range sliceutil.Pointers(c.Rows) {
 		for side := 1; side < len(r.Cells); side++ {
-			if x := &r.Cells[side]; !r.Cells[0].invalid() && (x.Verdict == Wrong || x.Verdict == Beyond || x.Verdict == Failed) {
-				found = append(found, fmt.Sprintf("%s: %s, %s", c.cellName(r, side), x.Verdict, x.Why))
+			if text := r.faultText(side); text != "" {
+				found = append(found, c.cellName(r, side)+": "+text)
 			}
 		}
 	}

@@ -72,7 +72,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	c.Title = conclusion.SpeedLines(c.Advice)[0]
 	c.Cost = t.costText(a)
 	if slices.ContainsFunc(t.baseline, func(r record.Result) bool { return r.Engine == record.NativeEngine }) {
-		c.Note = joinClauses(NativeSweepNote, c.Note)
+		c.Note = joinClauses(nativeSweepNote, c.Note)
 	}
 	for _, what := range t.unjudged() {
 		c.AddUnjudged(what)
@@ -112,8 +112,8 @@ func (t *Tuning) addErrorCause(c *conclusion.Conclusion) {
 	}
 }
 
-// NativeSweepNote says what a sweep of the native engine is not good for.
-const NativeSweepNote = "this sweep measures busbw's own schedules (the native engine), so it says nothing about NCCL; " +
+// nativeSweepNote says what a sweep of the native engine is not good for.
+const nativeSweepNote = "this sweep measures busbw's own schedules (the native engine), so it says nothing about NCCL; " +
 	"to sweep NCCL, add --engine nccl, or engine: nccl in a matrix"
 
 const (

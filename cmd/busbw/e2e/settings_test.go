@@ -164,9 +164,9 @@ func TestSweepOfLibraries(t *testing.T) {
 		}
 	}
 
-	_, output, _ = runOn(t, seed, key, "sweep --aa 0 --launches 2 --env NCCL_ALGO=Tree")
-	if strings.Count(strings.Join(strings.Fields(output), " "), "says nothing about NCCL; to sweep NCCL, add --engine nccl") != 2 {
-		t.Errorf("a native sweep on GPUs does not say in its progress and its report what it is not for:\n%s", output)
+	dir, output, _ = runOn(t, seed, key, "sweep --aa 0 --launches 2 --env NCCL_PROTO=LL --output s")
+	if m, err := measure.ReadManifest(filepath.Join(dir, "s")); err != nil || m.Engine != record.NCCLEngine {
+		t.Errorf("a sweep on GPUs did not choose NCCL: %v\n%s", err, output)
 	}
 }
 
