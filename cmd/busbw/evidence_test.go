@@ -629,7 +629,7 @@ func TestSweepAndPlanNameAFallback(t *testing.T) {
 			losesRDMA(0)(nodes)
 		}
 		flags := f.newCommand().Flags()
-		args := "--env NCCL_IB_SL=1 --sizes 1K -n 5 --aa 0 --launches 2 --local 2x2 --output " + filepath.Join(dir, "sweep")
+		args := "--env NCCL_IB_SL=1 --sizes 1K -n 5 --aa 0 --launches 2 --local 2x2 --engine native --output " + filepath.Join(dir, "sweep")
 		if err := errors.Join(flags.Parse(strings.Fields(args)), f.plan(flags)); err != nil {
 			t.Fatal(err)
 		}

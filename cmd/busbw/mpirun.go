@@ -27,7 +27,7 @@ func mpirunHints() []mpirunHint {
 			"for fewer, give --ranks per node, or --local 1xRANKS on this machine"},
 		{names: []string{"npernode", "ppn", "map-by"}, way: "busbw starts a rank on each GPU; for fewer, give --ranks per node"},
 		{names: []string{"host", "hosts"}, letter: "H", way: "name the nodes with --ssh a,b or --ssh a:4,b:4"},
-		{names: []string{"hostfile", "machinefile"}, way: "give the same file as --ssh FILE"},
+		{names: []string{"hostfile", "machinefile"}, way: "give the same file as --ssh ./FILE"},
 		{names: []string{"genv"}, letter: "x", way: "busbw passes on NCCL's variables from its own environment, " +
 			"so export them, or write NCCL_ALGO=Ring busbw run"},
 		{names: []string{"mca", "bind-to", "allow-run-as-root", "oversubscribe"}, way: "omit it, because busbw uses no MPI"},

@@ -52,7 +52,7 @@ func TestNodesDecideTheEngineOfASweep(t *testing.T) {
 		{"--env NCCL_IB_SL=1 --algo ring", healthy, exitOK, "native", "--algo"},
 		{algo + " --matrix native.yaml", healthy, exitOK, "native", ""},
 		{algo + " --engine native", noNCCL(1), exitOK, "native", ""},
-		{algo, noNCCL(1, 2), exitFail, "", "2 of 3 nodes cannot run NCCL: gpu[001-002]"},
+		{algo, noNCCL(1, 2), exitFail, "", "2 of 3 nodes cannot run NCCL: gpu001, gpu002"},
 		{proto, noGPUs, exitUsage, "", "needs NCCL"},
 	} {
 		nodes := &simcluster.Cluster{Nodes: 3, Ranks: 2, GPUs: &simcluster.GPUs{}}

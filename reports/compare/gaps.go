@@ -119,6 +119,13 @@ func (v *coverage) addUnreached(g *gap) {
 	}
 }
 
+// missingRow returns the row of a case that a side lacks. r is another side's result.
+func missingRow(key string, r *record.Result, apart []string) Row {
+	row := emptyRow(r, apart)
+	row.key = key
+	return row
+}
+
 // findGaps returns the gap of each side. Size 0 measures nothing, so it is never missed.
 func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []string) []gap {
 	gaps := make([]gap, len(sides))
@@ -138,9 +145,9 @@ func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []s
 				}
 			case theirs == nil || theirs.Bytes == 0:
 			case v.lost(theirs):
-				g.lost = append(g.lost, emptyRow(theirs, apart))
+				g.lost = append(g.lost, missingRow(k, theirs, apart))
 			default:
-				g.skipped = append(g.skipped, emptyRow(theirs, apart))
+				g.skipped = append(g.skipped, missingRow(k, theirs, apart))
 			}
 		}
 		if g.lost == nil {

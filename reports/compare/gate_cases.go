@@ -3,6 +3,7 @@ package compare
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -22,20 +23,39 @@ type GateCase struct {
 func (c *Comparison) gateCases(by float64) (cases []GateCase) {
 	for side := 1; side < len(c.Sides); side++ {
 		others := c.lostOrLasting(side, by)
-		for _, r := range sliceutil.Pointers(c.Rows) {
-			x, bare := &r.Cells[side], *r
+		for _, r := range sliceutil.Pointers(c.rowsWithGaps(side)) {
+			bare := *r
 			bare.With = nil
 			one := GateCase{
 				Variant: side, Test: bare.title(), Size: r.size(), Subject: c.cellName(r, side),
-				Regression: cmp.Or(x.lossText(by), r.faultText(side), others[r.key]), Untested: x.untestedText(by),
+				Regression: others[r.key], Untested: "was not measured",
 			}
-			if x.Change != nil {
-				one.Change = fmt.Sprintf("the time changes by %+.1f %%", 100*extraTime(*x.Change))
+			if r.Cells != nil {
+				x := &r.Cells[side]
+				one.Regression, one.Untested = cmp.Or(x.lossText(by), r.faultText(side), one.Regression), x.untestedText(by)
+				if x.Change != nil {
+					one.Change = fmt.Sprintf("the time changes by %+.1f %%", 100*extraTime(*x.Change))
+				}
 			}
 			cases = append(cases, one)
 		}
 	}
 	return cases
+}
+
+// rowsWithGaps returns the rows, and those of the baseline that no variant has. The latter have no cells.
+func (c *Comparison) rowsWithGaps(side int) []Row {
+	rows, isRow := slices.Clone(c.Rows), map[string]bool{}
+	for i := range rows {
+		isRow[rows[i].key] = true
+	}
+	for _, r := range slices.Concat(c.gap(side).lost, c.gap(side).skipped) {
+		if !isRow[r.key] {
+			rows = append(rows, r)
+		}
+	}
+	slices.SortStableFunc(rows, compareRows)
+	return rows
 }
 
 // lostOrLasting returns the regressions of a variant that its cells do not show, by the keys of their rows.
