@@ -15,7 +15,7 @@ func TestFlagsOfMpirunAreRefusedInEveryCommand(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"-np 16": "--ranks", "--np=2": "--ranks", "-host a,b": "--ssh", "--host a": "--ssh", "-H a:8": "--ssh", "-H10.0.0.1": "--ssh",
-		"-hostfile h": "--ssh ./FILE", "--hostfile=h": "--ssh FILE", "-x NCCL_DEBUG": "export", "-x FI_TOKEN=hidden": "export",
+		"-hostfile h": "--ssh ./FILE", "--hostfile=h": "--ssh ./FILE", "-x NCCL_DEBUG": "export", "-x FI_TOKEN=hidden": "export",
 		"all_reduce_perf -b 8": "--as all_reduce_perf", "-- ./build/all_gather_perf": "--as all_gather_perf",
 	} {
 		for _, command := range commands {
