@@ -109,6 +109,7 @@ func TestOversubscriptionAsTheCauseOfAMissedLimit(t *testing.T) {
 			_, o := gpuAcceptance(t, 0, 0,
 				fmt.Sprintf("limits: [{test: alltoall, scope: global, engine: nccl, nodes: 12, at_least: %g, unit: GB/s, source: a test}]", c.limit))
 			a.Interleaved, a.opts.Profile, a.opts.MaxOversubscription = true, o.Profile, c.stated
+			a.opts.MinGBps = 40
 			got := a.run(t)
 			screen := strings.Join(strings.Fields(screenOf(t, got.Report)), " ")
 			isCause := func(cause accept.Cause, want string) bool {

@@ -72,7 +72,7 @@ func TestScreenSaysThatNCCLLacksGPUDirect(t *testing.T) {
 		first        record.Verdict // of the entry that has the fix; "" for none
 	}{
 		"one slow node":          {[]int{3}, []int{3}, "pppf", record.Fail},
-		"all nodes are slow":     {all, all, "pppp", record.Fail},
+		"all nodes are slow":     {all, all, "uuuu", record.Fail},
 		"it costs nothing":       {nil, []int{1}, "pppp", record.Warn},
 		"another node is slow":   {[]int{3}, []int{1}, "pppf", record.Warn},
 		"slow despite GPUDirect": {[]int{3}, nil, "pppf", ""},
