@@ -19,7 +19,6 @@ import (
 	"busbw/coordinator/verdict"
 	"busbw/rdma"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
@@ -57,8 +56,7 @@ func checkCommand() *cobra.Command {
 		Long: `Check RDMA ports, PCIe, GPUs, GPUDirect and host settings. The source is this machine, a copy of
 another machine's files (--root), a cluster (--ssh or --join), or the saved output of other
 programs (--from). The checks change nothing. ACS and a restricted kernel log are "unknown" without
-root or --sudo. The exit status is 3 if a check fails. It is 1 if none fails, but a node is
-unverified or the verdict is unknown, for another reason than the lack of root.
+root or --sudo. The exit status is 3 if a check fails. It is 1 if none fails, but a node is unverified.
 
 Each node gets the status that busbw accept would give it for these checks: passed, failed (a fault
 of its own) or unverified. --format status prints a line "STATUS NAME REASON" for each, for scripts.
@@ -176,26 +174,20 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 
 var errNoVerdict = errors.New("no verdict")
 
-// whyNotJudged returns why a node is unverified or the verdict is unknown, or "". What needs root does not count, because most
-// users never have it. Nor does the table of a benchmark, which is no check.
+// whyNotJudged returns why a node is unverified or could not be checked, or "". Other unknown findings do not count: most healthy
+// nodes have some, such as those that need root.
 func (f *checkFlags) whyNotJudged(found []record.Finding) string {
-	readable := slices.DeleteFunc(slices.Clone(found), func(x record.Finding) bool {
-		// Saved output and copies of a node lack the state NeedsRoot.
-		needsRoot := conclusion.NeedsRoot(x) || x.ID == findingid.PCIeACS || x.ID == findingid.PCIeTransfers || x.ID == findingid.GPUXid
-		return x.Verdict == record.Unknown && (needsRoot || x.ID == findingid.Benchmark)
-	})
-	for _, s := range f.statuses(readable) {
-		if s.Status != accept.Passed {
-			return cmp.Or(s.Node, "the node") + " is unverified: " + s.Reason
-		}
+	statuses := f.statuses(found)
+	if i := slices.IndexFunc(statuses, func(s accept.NodeStatus) bool { return s.Status != accept.Passed }); i >= 0 {
+		return cmp.Or(statuses[i].Node, "the node") + " is unverified: " + statuses[i].Reason
 	}
-	if record.Worst(readable) != record.Unknown {
-		return ""
+	if i := slices.IndexFunc(found, conclusion.IsGap); i >= 0 {
+		return found[i].Subject + ": " + found[i].Got
 	}
-	if i := slices.IndexFunc(readable, func(x record.Finding) bool { return x.Verdict == record.Unknown }); i >= 0 {
-		return textfmt.Words(readable[i].Node, readable[i].Subject) + ": " + readable[i].Got
+	if len(statuses) == 0 {
+		return "nothing could be checked"
 	}
-	return "nothing could be checked"
+	return ""
 }
 
 // checkLocal checks this node, or a copy or recording of another.

@@ -127,7 +127,7 @@ func reportFiles() []reportFile {
 
 // acceptResultNames returns the results files that an acceptance may write.
 func acceptResultNames() []string {
-	return []string{resultsName, hostPairsName, ncclPairsName, longPairsName, store.NetworkFile, store.SoakFile}
+	return []string{resultsName, hostPairsName, ncclPairsName, longPairsName, lastPairsFile, store.NetworkFile, store.SoakFile}
 }
 
 // usedNames returns the names that must be unused in the directory of an acceptance. A sweep would claim its page.
