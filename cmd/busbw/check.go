@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
+	"busbw/coordinator/settings"
 	"busbw/coordinator/verdict"
 	"busbw/rdma"
 	"busbw/reports/conclusion"
@@ -207,7 +208,7 @@ func (f *checkFlags) checkLocal(ctx context.Context, errs io.Writer) ([]record.F
 	runner := []string{exe, agent.RunnerVerb}
 	o := check.Options{Gbps: f.rate, Watch: f.watch, Ethtool: rdma.InterfaceCounters}
 	o.ReadPrivileged(ctx, check.AsCommand)
-	o.Settings = agent.Settings()
+	o.Settings = settings.NCCLEnviron()
 	hold := node.StartHold(ctx, runner)
 	defer hold.Close()
 	n := o.ReadLive(ctx, hold, func(ctx context.Context) *node.Node { return node.Local(ctx, "", runner, 0) })

@@ -81,7 +81,7 @@ func (f *caseFlags) ncclTestsTable() []ncclTestsFlag {
 		{"a", "average", "", &f.average, from(0, 3), rare, "mean time of 0: rank 0; 1: all; 2: min; 3: max"},
 		{"G", "cudagraph", "", &f.graphLaunches, from(0, 100_000), rare, "launches of a CUDA graph of the iterations"},
 		{"R", "local_register", "", &f.registration, from(0, 2), rare, "register buffers with NCCL: 1 local, 2 symmetric"},
-		{"x", "cta_policy", "", &f.ctaPolicy, from(unset, 3), rare, "default of " + ctaPolicyVariable},
+		{"x", "cta_policy", "", &f.ctaPolicy, from(unset, 2), rare, "default of " + ctaPolicyVariable},
 		{"u", "unalign", "", &f.unalign, from(0, 1<<20), rare, "offset of the buffers, in elements"},
 		{"y", "stream_null", "", &f.nullStream, from(0, 1), rare, "1: use CUDA's default stream"},
 		{"C", "report_cputime", "", &f.cpuTime, from(0, 1), rare, "1: show the time to queue a collective"},
@@ -261,6 +261,10 @@ func (f *caseFlags) applyNCCLTests(fl *pflag.FlagSet, r *bench.Request) error {
 		r.Notes = append(r.Notes, fmt.Sprintf("each GPU has a thread, as with nccl-tests' -t %d; with -g %d its GPUs share one, "+
 			"which adds latency", f.gpus*f.threads, f.gpus))
 	}
+	if perProcess := f.gpus * f.threads; perProcess > 1 && f.splitRule != (record.SplitRule{}) {
+		r.Notes = append(r.Notes, fmt.Sprintf("split %s divides GPUs; nccl-tests divides processes, which have %d GPUs each here, "+
+			"so its groups differ", f.splitRule, perProcess))
+	}
 	for _, name := range []string{"NCCL_TESTS_DEVICE", "NCCL_TESTS_MIN_BW"} {
 		if _, set := r.NCCL[name]; set && !slices.Contains(r.Engines, record.NativeEngine) { // that engine has its own note
 			r.Notes = append(r.Notes, name+" is set but not applicable: only nccl-tests reads it")
@@ -325,6 +329,7 @@ func (f *caseFlags) applyArguments(r *bench.Request) (err error) {
 }
 
 // ctaPolicyVariable sets the field of NCCL's configuration that -x sets in nccl-tests. There, too, the variable wins.
+// Since NCCL 2.29 it cannot combine two policies as 3, so -x ends at 2.
 const ctaPolicyVariable = "NCCL_CTA_POLICY"
 
 // environ returns the environment of the command, with the variable that -x stands for.

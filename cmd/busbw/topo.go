@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/coordinator/settings"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
@@ -20,7 +21,6 @@ import (
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
-	"busbw/worker/agent"
 	"busbw/worker/capture"
 	"busbw/worker/check"
 	"busbw/worker/topo"
@@ -163,7 +163,7 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 				return r, err
 			}
 			if name == "/" {
-				inputs.Settings = agent.Settings()
+				inputs.Settings = settings.NCCLEnviron()
 				if n.Name, err = os.Hostname(); err != nil {
 					return r, err
 				}

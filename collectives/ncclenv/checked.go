@@ -1,5 +1,7 @@
 package ncclenv
 
+import "fmt"
+
 // Checked is a variable on which the checks and the topology of a node depend. They can look up no others, and a coordinator
 // sends exactly these to its workers, so that a node is judged alike with and without --join.
 type Checked int
@@ -15,6 +17,8 @@ const (
 	CheckedRoCEVersion
 	CheckedIBDisable
 	CheckedDataDirect
+	CheckedConfFile
+	CheckedTopoFile
 )
 
 // CheckedNames returns the name of each Checked variable.
@@ -29,6 +33,8 @@ func CheckedNames() []string {
 		CheckedRoCEVersion: "NCCL_IB_ROCE_VERSION_NUM",
 		CheckedIBDisable:   IBDisableName,
 		CheckedDataDirect:  "NCCL_IB_DATA_DIRECT",
+		CheckedConfFile:    ConfFileName,
+		CheckedTopoFile:    TopoFileName,
 	}
 }
 
@@ -36,4 +42,9 @@ func CheckedNames() []string {
 func (c Checked) Name() string { return CheckedNames()[c] }
 
 // DisablesRDMA reports whether this value of NCCL_IB_DISABLE keeps NCCL from its own RDMA transport.
-func DisablesRDMA(value string) bool { return value != "" && value != "0" }
+// NCCL parses the number at its beginning.
+func DisablesRDMA(value string) bool {
+	var n int64
+	_, err := fmt.Sscan(value, &n)
+	return err == nil && n != 0
+}

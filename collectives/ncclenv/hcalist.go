@@ -14,6 +14,18 @@ type HCAList struct {
 	Exclude, Exact bool
 	Entries        []HCAEntry
 	More           int // entries beyond those that NCCL reads
+
+	// WithBlanks lists the names that have blanks around them. NCCL keeps those, so that the names match no device.
+	WithBlanks []string
+}
+
+// BlanksWarning returns a warning if NCCL selects other devices than the list seems to, or "".
+func (l HCAList) BlanksWarning() string {
+	if len(l.WithBlanks) == 0 {
+		return ""
+	}
+	return "NCCL_IB_HCA has blanks around " + strings.Join(l.WithBlanks, ", ") +
+		": busbw ignores them, but NCCL matches no device with such a name; remove the blanks"
 }
 
 // An HCAEntry is one name in a list. Port 0 stands for all ports.
@@ -28,7 +40,7 @@ const maxHCAs = 32
 // ParseHCAList parses a list. An empty one selects every device.
 func ParseHCAList(s string) (HCAList, error) {
 	var l HCAList
-	rest, ok := strings.CutPrefix(strings.TrimSpace(s), "^")
+	rest, ok := strings.CutPrefix(strings.TrimLeft(s, " \t"), "^")
 	l.Exclude = ok
 	rest, l.Exact = strings.CutPrefix(rest, "=")
 	for item := range strings.SplitSeq(rest, ",") {
@@ -56,6 +68,9 @@ func ParseHCAList(s string) (HCAList, error) {
 			l.More++
 		default:
 			l.Entries = append(l.Entries, e)
+			if name, _, _ := strings.Cut(item, ":"); name != e.Name {
+				l.WithBlanks = append(l.WithBlanks, e.Name)
+			}
 		}
 	}
 	if l.Exclude && len(l.Entries) == 0 {

@@ -1,5 +1,6 @@
 // Package ncclenv is the table of the NCCL environment variables that the native engine supports, and their parser.
-// Meanings and defaults are NCCL's (NCCL 2.30 user guide, env.rst).
+// Meanings and defaults are NCCL's (NCCL 2.30 user guide, env.rst). [Effective] gives a node's settings, from an
+// environment and NCCL's files.
 //
 // Values are stored in results and sent to workers as a map from name to text. Code that acts on a value reads it
 // from a Config. To add a variable, add a field to Config and a row to All.
@@ -33,6 +34,7 @@ type Config struct {
 	NoGDRC2C         bool   // NCCL_NET_GDR_C2C=0
 	GDRRead          string // NCCL_NET_GDR_READ: "", "0" or "1"
 	ConfFile         string // NCCL_CONF_FILE
+	TopoFile         string // NCCL_TOPO_FILE
 	IB               IB
 }
 
@@ -68,6 +70,7 @@ const (
 	SocketIfnameName = "NCCL_SOCKET_IFNAME"
 	SocketFamilyName = "NCCL_SOCKET_FAMILY"
 	ConfFileName     = "NCCL_CONF_FILE"
+	TopoFileName     = "NCCL_TOPO_FILE"
 	IBDisableName    = "NCCL_IB_DISABLE"
 	HCAName          = "NCCL_IB_HCA"
 )
@@ -88,7 +91,7 @@ type Group int
 const (
 	GroupRun     Group = iota // the whole run: schedules, buffers and sockets
 	GroupAddress              // the choice of a node's network interface
-	GroupGPU                  // peer access and GPUDirect RDMA
+	GroupGPU                  // distances, peer access and GPUDirect RDMA
 	GroupRDMA                 // queue pairs: the fields of IB
 )
 
@@ -136,7 +139,7 @@ func (c *Config) table() []Variable {
 		{Name: "NCCL_P2P_LEVEL", Group: GroupGPU, parse: pathLevel(&c.P2PLevel),
 			Help: "maximum distance for peer access: LOC, NVL, NVB, C2C, PIX, PXB, PHB, SYS, or 0 to 5 for " +
 				"LOC, PIX, PXB, PHB, SYS, SYS (default PXB; SYS for two GPUs on AMD CPUs)"},
-		{Name: "NCCL_NET_GDR_LEVEL", OldName: "NCCL_IB_GDR_LEVEL", Group: GroupGPU, parse: pathLevel(&c.GDRLevel),
+		{Name: "NCCL_NET_GDR_LEVEL", Group: GroupGPU, parse: pathLevel(&c.GDRLevel),
 			Help: "maximum GPU-to-NIC distance for GPUDirect RDMA: LOC (never), PIX, PXB, P2C, PHB, SYS, or 0 to 5 (default P2C)"},
 		{Name: "NCCL_NET_GDR_C2C", Default: "1", Group: GroupGPU, parse: trueIf(&c.NoGDRC2C, "0"),
 			Help: "0: NCCL_NET_GDR_LEVEL defaults to PXB, so no GPUDirect RDMA through a CPU attached by NVLink-C2C"},
@@ -144,6 +147,8 @@ func (c *Config) table() []Variable {
 			Help: "0: GPUDirect RDMA for receives only; 1: also for sends (default 1; 0 for GPUs before Ampere without NVLink)"},
 		{Name: ConfFileName, parse: text(&c.ConfFile),
 			Help: "file of variables on each node, read instead of ~/.nccl.conf and before /etc/nccl.conf"},
+		{Name: TopoFileName, Group: GroupGPU, parse: text(&c.TopoFile),
+			Help: "XML file on each node that tells which GPUs and NICs share a PCIe switch, where a hypervisor hides that"},
 
 		{Name: IBDisableName, Default: "0", Group: GroupRDMA, parse: trueIfNumber(&ib.Disable, 1),
 			Help: "1: do not use RDMA"},
@@ -252,6 +257,9 @@ func (ib IB) Warnings() []string {
 	}
 	if ib.HCA.More > 0 {
 		out = append(out, fmt.Sprintf("NCCL_IB_HCA lists %d devices: only the first %d are used, as in NCCL", maxHCAs+ib.HCA.More, maxHCAs))
+	}
+	if w := ib.HCA.BlanksWarning(); w != "" {
+		out = append(out, w)
 	}
 	if ib.Disable && len(ib.HCA.Entries) > 0 {
 		out = append(out, "NCCL_IB_HCA has no effect: NCCL_IB_DISABLE is 1")

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
@@ -248,9 +249,12 @@ func (in *Input) diagnoseLimit(p *problem) *diagnosis {
 	}
 	d := &diagnosis{rule: nvlinkUnused, gbps: m.Value, healthyGBps: m.Limit, cause: noNVLink, confidence: medium}
 	i := slices.IndexFunc(in.Results, func(r record.Result) bool { return r.Scope == record.IntraScope && r.OnNCCL() })
-	names := []string{"NCCL_TOPO_FILE", "NCCL_P2P_DISABLE", "NCCL_P2P_LEVEL", "NCCL_GRAPH_FILE", "NCCL_SHM_DISABLE", "NCCL_NVLS_ENABLE"}
+	names := []string{ncclenv.TopoFileName, "NCCL_P2P_DISABLE", "NCCL_P2P_LEVEL", "NCCL_GRAPH_FILE", "NCCL_SHM_DISABLE", "NCCL_NVLS_ENABLE"}
 	for _, name := range names {
-		if i >= 0 && in.Results[i].Config[name] != "" {
+		if i < 0 || name == ncclenv.TopoFileName && in.Results[i].IsSetByNodes(name) { // cloud images ship with one
+			continue
+		}
+		if in.Results[i].Config[name] != "" {
 			d.overrides, d.confidence = append(d.overrides, name+"="+in.Results[i].Config[name]), high
 		}
 	}

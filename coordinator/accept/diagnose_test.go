@@ -273,6 +273,9 @@ func TestEvidenceOfUnusedNVLink(t *testing.T) {
 	for name := range strings.FieldsSeq("NCCL_TOPO_FILE NCCL_P2P_DISABLE NCCL_P2P_LEVEL NCCL_GRAPH_FILE NCCL_SHM_DISABLE NCCL_NVLS_ENABLE") {
 		expectValues(t, "nvlink-unused true 200 1600 high ["+name+"=1]", of(nvlinks, intra, run(record.IntraScope, record.NCCLEngine, name)))
 	}
+	ofImage := run(record.IntraScope, record.NCCLEngine, "NCCL_TOPO_FILE")
+	ofImage.Defaults = record.NodeSettings{{Name: "NCCL_TOPO_FILE", Value: "1", From: "/etc/nccl.conf"}}
+	expectThat(t, "the image's own topology file", "nvlink-unused true 200 1600 medium []", of(nvlinks, intra, ofImage))
 	expectThat(t, "no NVLinks are expected", "", of(nil, intra), of(new(profile.Profile), intra))
 	expectThat(t, "other tests", "", of(nvlinks, failureAt("a", findingid.Limit)), of(nvlinks, failureAt("a", findingid.NodeSpeed)))
 }

@@ -164,14 +164,7 @@ func connectionFlags(r *record.Result, port loopback) (flags string) {
 		flags += fmt.Sprintf(" -q %d", r.Verbs.QPs)
 	}
 	for _, v := range []struct{ name, flag string }{{"NCCL_IB_TC", "tclass"}, {"NCCL_IB_SL", "sl"}, {"NCCL_IB_PKEY", "pkey_index"}} {
-		value := r.Config[v.name]
-		for _, d := range r.Defaults {
-			isOfNode := d.Nodes == nil || slices.Contains(d.Nodes, node)
-			if d.Name == v.name && isOfNode && !d.Unused {
-				value = d.Value
-			}
-		}
-		if n, err := strconv.ParseInt(value, 0, 32); err == nil && n > 0 {
+		if n, err := strconv.ParseInt(r.SettingOn(node, v.name), 0, 32); err == nil && n > 0 {
 			flags += fmt.Sprintf(" --%s=%d", v.flag, n)
 		}
 	}

@@ -31,6 +31,7 @@ func TestPerftestGetsTheConnectionOfItsNode(t *testing.T) {
 	in := Input{Results: []record.Result{{Scope: pairs.Scope, Hosts: []string{"a", "b"}, Config: map[string]string{"NCCL_IB_SL": "0"},
 		Verbs:    &record.Verbs{QPs: 8, Rails: []string{"bond0:1 GID 3: 10.0.0.1 v2", "bond0:1 GID 5: 10.0.0.2 v2"}},
 		Defaults: record.NodeSettings{{Name: "NCCL_IB_TC", Value: "0x6a"}, {Name: "NCCL_IB_SL", Value: "3", Nodes: []int{1}}}}}}
+	in.Results[0].MergeDefaults()
 	for node, want := range map[string]string{"a": "-x 3 -q 8 --tclass=106", "b": "-x 5 -q 8 --tclass=106 --sl=3"} {
 		if got := in.writeBW(loopback{node, "bond0:1", false}, 64); got != "ib_write_bw -d bond0 -i 1 -s 64 -D 10 --report_gbits "+want {
 			t.Errorf("%s: got %s, expected %s", node, got, want)

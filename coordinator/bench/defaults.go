@@ -2,7 +2,6 @@ package bench
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"busbw/coordinator/launch"
@@ -36,7 +35,7 @@ func (b *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
 		if !v.Unused || !b.req.OnNCCL() {
 			d.native = append(d.native, v)
 		}
-		if b.req.OnNCCL() {
+		if _, isOfJob := b.req.NCCL[v.Name]; b.req.OnNCCL() && !isOfJob {
 			v.Unused = false
 			d.nccl = append(d.nccl, v)
 		}
@@ -45,11 +44,6 @@ func (b *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
 		return d.nccl.Lines(hosts)
 	}
 	return all.Lines(hosts)
-}
-
-// isFromFile reports whether a setting comes from an nccl.conf file.
-func isFromFile(v record.NodeSetting) bool {
-	return v.From != record.WorkerEnvironment && v.From != record.IfaceFlag
 }
 
 // groupByValue returns each distinct setting of the nodes, with the nodes that have it.
@@ -95,47 +89,11 @@ func mergeRareValues(all record.NodeSettings) (kept record.NodeSettings) {
 	return kept
 }
 
-// addTo adds the defaults to a result. Those of the workers also go into Config, where comparisons look for differences.
+// addTo adds the defaults to a result that has its Hosts.
 func (d *nodeDefaults) addTo(res *record.Result) {
 	res.Defaults = d.native
 	if res.OnNCCL() {
 		res.Defaults = d.nccl
 	}
-	if len(res.Defaults) == 0 {
-		return
-	}
-	config := map[string]string{}
-	maps.Copy(config, res.Config)
-	for _, v := range res.Defaults {
-		switch name := configName(res, v); {
-		case name == "":
-		case v.Nodes == nil:
-			config[name] = v.Value
-		default:
-			config[name] = record.DiffersByNode
-		}
-	}
-	res.Config = config
-}
-
-// configName returns the key in a result's Config that a node's setting replaces, or "" if there is none.
-func configName(res *record.Result, v record.NodeSetting) string {
-	switch {
-	case isFromFile(v) || v.Unused:
-		return ""
-	case res.OnNCCL():
-		return v.Name
-	case settings.IsRunWide(v.Name): // the request has it
-		return ""
-	}
-	return settings.CurrentName(v.Name)
-}
-
-// jobConfig returns a result's Config without the values that addTo added.
-func jobConfig(res record.Result) map[string]string {
-	config := maps.Clone(res.Config)
-	for _, v := range res.Defaults {
-		delete(config, configName(&res, v))
-	}
-	return config
+	res.MergeDefaults()
 }

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 
@@ -39,15 +38,12 @@ func TestDefaultsOfManyNodes(t *testing.T) {
 	if got := s.collectDefaults(replies); !slices.Equal(got, want) {
 		t.Errorf("header:\n%q\nwant\n%q", got, want)
 	}
-	res := record.Result{Engine: record.NCCLEngine, Config: job}
+	res := record.Result{Engine: record.NCCLEngine, Config: job, Hosts: launch.Hosts(s.Nodes)}
 	s.defaults.addTo(&res)
 	if res.Config["FI_PROVIDER"] != "efa" || res.Config["NCCL_IB_TC"] != record.DiffersByNode || len(job) != 1 {
 		t.Errorf("config %v of the job %v", res.Config, job)
 	}
 	if len(res.Defaults) != 2+2+record.MaxNodeValues+1 {
 		t.Errorf("each result has %d entries", len(res.Defaults))
-	}
-	if got := jobConfig(res); !maps.Equal(got, job) {
-		t.Errorf("a resumed run would have to set %v", got)
 	}
 }

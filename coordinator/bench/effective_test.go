@@ -47,7 +47,7 @@ func TestMergeEffective(t *testing.T) {
 
 // With buffers in host memory, GPU settings are marked as not applicable, but only those that are set.
 func TestSettingsOnHost(t *testing.T) {
-	values, notes, err := settings.Parse([]string{"NCCL_P2P_LEVEL=NVB", "NCCL_IB_GDR_LEVEL=3", "NCCL_NET_GDR_READ=0", "NCCL_SHM_DISABLE=1"})
+	values, notes, err := settings.Parse([]string{"NCCL_P2P_LEVEL=NVB", "NCCL_NET_GDR_LEVEL=3", "NCCL_NET_GDR_READ=0", "NCCL_SHM_DISABLE=1"})
 	if err != nil || notes != nil || values["NCCL_NET_GDR_LEVEL"] != "3" {
 		t.Fatal(values, notes, err)
 	}

@@ -197,7 +197,8 @@ func (p *LinkTester) record(t launch.PairTest, ab [2]int, times launch.PairTimes
 	if active := min(a.MTU, b.MTU); active < p.MTU { // as in perftest
 		r.Notes = append(r.Notes, fmt.Sprintf("the MTU is lowered from %d to %d, the active MTU of a port", p.MTU, active))
 	}
-	r.Effective = p.defaults.effective
+	r.Effective, r.Defaults = p.defaults.effective, p.defaults.native.Among(ab[:])
+	r.MergeDefaults()
 	r.Verbs.Rails = []string{p.verbs.Rails[ab[0]], p.verbs.Rails[ab[1]]}
 	switch kind := strings.TrimSuffix(t.Kind, naming.Latency); {
 	case kind == "read" && kind != t.Kind:

@@ -270,7 +270,6 @@ func (b *Bench) NewResult(c Case) record.Result {
 	} else {
 		res.Schedules = b.req.scheduleVersion()
 	}
-	b.defaults.addTo(&res)
 	if c.op.Blocked() {
 		res.Count /= int64(res.Ranks) // as nccl-tests counts them
 	}
@@ -285,6 +284,7 @@ func (b *Bench) NewResult(c Case) record.Result {
 	}
 	b.describeTiming(&res)
 	res.Hosts = launch.Hosts(b.Nodes)
+	b.defaults.addTo(&res)
 	res.OneMachine = len(b.Nodes) > 1 && b.machine.Shared == len(b.Nodes)
 	res.Limit, res.Behind = b.limitOf(c), b.Calibration.Straggler
 	return res

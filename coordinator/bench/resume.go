@@ -10,6 +10,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 )
 
 // CheckResumable returns an error unless all records come from a single busbw run.
@@ -27,7 +28,7 @@ func CheckResumable(kept []record.Result) error {
 	return nil
 }
 
-// CheckSameSetup returns an error if the stored results were measured on other nodes or with other settings; a
+// CheckSameSetup returns an error if the stored results were measured on other nodes or with other ranks; a
 // table that mixed them would mislead. If the request has no NCCL_BUFFSIZE, it adopts the stored one.
 func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) error {
 	hosts := launch.Hosts(nodes)
@@ -44,26 +45,81 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != record.NativeEngine || len(r.Engines) > 0) {
 			continue // this engine is not both stored and requested
 		}
-		names, stored, values := append(settings.Names(), RailsKey), withDefaults(jobConfig(kept[i])), r.Settings
 		if engine == record.NCCLEngine {
 			if had := kept[i].RankLayout(); had != r.Layout {
 				return fmt.Errorf("its ranks were %s, and now they are %s", had, r.Layout)
 			}
-			names, stored, values = ncclNamesOf(jobConfig(kept[i]), r.NCCL), jobConfig(kept[i]), r.NCCL
-			if !slices.ContainsFunc(ncclNamesOf(kept[i].Config), settings.IsPluginVariable) { // older releases recorded none
-				names = slices.DeleteFunc(names, settings.IsPluginVariable)
-			}
-		} else if values != nil && values[ncclenv.BuffSizeName] == "" {
-			values[ncclenv.BuffSizeName] = stored[ncclenv.BuffSizeName]
+		} else if r.Settings != nil && r.Settings[ncclenv.BuffSizeName] == "" {
+			r.Settings[ncclenv.BuffSizeName] = kept[i].Config[ncclenv.BuffSizeName]
 		}
-		stored, values = record.Redact(stored), record.Redact(values) // of a secret, only its presence is known
-		for _, name := range names {
-			if a, b := stored[name], values[name]; a != b {
-				return fmt.Errorf("it was measured with %s=%q, and now it is %q", name, a, b)
+	}
+	return nil
+}
+
+// CheckSameSettings returns an error if this launch would measure its cases with other settings than the stored results of
+// their engine had, whether the command, a worker or a file sets them. The variables in varied may differ.
+func (b *Bench) CheckSameSettings(kept []record.Result, cases []Case, varied []string) error {
+	for _, onNCCL := range []bool{false, true} {
+		i := slices.IndexFunc(kept, func(k record.Result) bool { return k.OnNCCL() == onNCCL && !k.IsIncident() })
+		c := slices.IndexFunc(cases, func(c Case) bool { return c.OnNCCL() == onNCCL })
+		if i < 0 || c < 0 {
+			continue
+		}
+		if err := checkSameSettings(kept[i], b.NewResult(cases[c]), varied); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkSameSettings(stored, now record.Result, varied []string) error {
+	names := comparedNames(&stored, &now)
+	if !stored.OnNCCL() {
+		stored.Config, now.Config = withDefaults(stored.Config), withDefaults(now.Config)
+	}
+	stored.Config, now.Config = record.Redact(stored.Config), record.Redact(now.Config) // of a secret, only its presence is known
+	for _, name := range names {
+		if slices.Contains(varied, name) {
+			continue
+		}
+		had, has := stored.Setting(name), now.Setting(name)
+		if had != has {
+			return fmt.Errorf("it was measured with %s=%q, and now it is %q%s", name, had, has, sourceText(&stored, &now, name))
+		}
+		for node := 0; had == record.DiffersByNode && node < len(now.Hosts); node++ {
+			if had, has := stored.SettingOn(node, name), now.SettingOn(node, name); had != has {
+				return fmt.Errorf("it was measured with %s=%q on %s, and now it is %q", name, had, now.Hosts[node], has)
 			}
 		}
 	}
 	return nil
+}
+
+// comparedNames returns the sorted names of the settings that must not change during a run.
+func comparedNames(stored, now *record.Result) []string {
+	names := append(settings.Names(), RailsKey)
+	if stored.OnNCCL() {
+		names = slices.AppendSeq(slices.Collect(maps.Keys(stored.Config)), maps.Keys(now.Config))
+	}
+	omitsPlugins := stored.Predates(13) && !slices.ContainsFunc(slices.Collect(maps.Keys(stored.Config)), settings.IsPluginVariable)
+	slices.Sort(names)
+	return slices.DeleteFunc(names, func(name string) bool {
+		isForLogging := slices.Contains(settings.Reserved, name)
+		isOfOneJob := name == "NCCL_COMM_ID" || name == "NCCL_HOSTID"
+		lacksBuffSize := name == ncclenv.BuffSizeName && !stored.OnNCCL() && stored.Config[name] == ""
+		isUnknown := !stored.Records(name) || omitsPlugins && settings.IsPluginVariable(name) || lacksBuffSize
+		return isForLogging || isOfOneJob || isUnknown
+	})
+}
+
+// sourceText names the worker or file that sets a variable now, or else the one that did. It is "" if only the job has.
+func sourceText(stored, now *record.Result, name string) string {
+	for _, s := range slices.Concat(now.Defaults, stored.Defaults) {
+		if settings.CurrentName(s.Name) == settings.CurrentName(name) {
+			return " (see " + textfmt.Clean(s.From, maxDefaultLen) + ")"
+		}
+	}
+	return ""
 }
 
 // AdoptRelease continues stored results of an earlier release with its schedules and its timing. If it waited for the
@@ -142,17 +198,4 @@ func (r *Request) CheckSameCases(kept []record.Result, nodes []launch.Node, case
 		}
 	}
 	return nil
-}
-
-// ncclNamesOf returns the sorted variable names of NCCL environments, except those that only affect logging.
-func ncclNamesOf(environs ...map[string]string) (names []string) {
-	for _, env := range environs {
-		for name := range env {
-			if !slices.Contains(settings.Reserved, name) {
-				names = append(names, name)
-			}
-		}
-	}
-	slices.Sort(names)
-	return names
 }

@@ -9,7 +9,6 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
-	"busbw/coordinator/settings"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -29,64 +28,65 @@ func TestResumable(t *testing.T) {
 	}
 }
 
-// Each engine is checked against its own settings: NCCL's environment has none of the native engine's defaults.
+// A run goes on only with the same settings, wherever they come from.
 func TestResumesUnderTheSameSettings(t *testing.T) {
-	nodes := []launch.Node{{Host: "a", Ranks: 2}}
-	native, _, err := settings.Parse(nil)
-	if err != nil {
-		t.Fatal(err)
+	const file, old = "/etc/nccl.conf", "busbw 0.12"
+	type env = map[string]string
+	on := func(engine string, job env, defaults ...record.NodeSetting) record.Result {
+		r := record.Result{Engine: engine, Source: "busbw 0.14", Config: job, Hosts: []string{"a", "b"}, Defaults: defaults}
+		r.MergeDefaults()
+		return r
 	}
-	rec := func(engine string, config map[string]string) record.Result {
-		return record.Result{Engine: engine, Config: config, Hosts: []string{"a"}, Ranks: 2, Groups: 1}
+	nccl := func(job env, defaults ...record.NodeSetting) record.Result {
+		return on(record.NCCLEngine, job, defaults...)
 	}
-	both := []record.Result{rec("native", native), rec("nccl", map[string]string{"NCCL_PROTO": "LL"})}
+	native := func(job env, defaults ...record.NodeSetting) record.Result {
+		return on(record.NativeEngine, job, defaults...)
+	}
+	set := func(name, value string, nodes ...int) record.NodeSetting {
+		return record.NodeSetting{Name: name, Value: value, From: file, Nodes: nodes}
+	}
+	earlier := func(r record.Result, logged env) record.Result {
+		r.Source, r.Effective = old, logged
+		return r
+	}
+	tree, topology := set("NCCL_ALGO", "Tree"), set("NCCL_TOPO_FILE", "/opt/topo.xml")
 	for name, c := range map[string]struct {
-		kept    []record.Result
-		engines []string
-		nccl    map[string]string
-		want    string
+		stored, now record.Result
+		want        string
 	}{
-		"nccl alone":           {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL"}, ""},
-		"nccl with its log":    {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "NCCL_DEBUG": "INFO"}, ""},
-		"older release on EFA": {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "FI_PROVIDER": "efa"}, ""},
-		"other provider": {[]record.Result{rec("nccl", map[string]string{"FI_PROVIDER": "tcp"})}, []string{"nccl"},
-			map[string]string{"FI_PROVIDER": "efa"}, `FI_PROVIDER="tcp"`},
-		"nccl, one more": {both[1:], []string{"nccl"}, map[string]string{"NCCL_PROTO": "LL", "NCCL_ALGO": "Ring"},
-			`NCCL_ALGO="", and now it is "Ring"`},
-		"both, the second other": {both, []string{"native", "nccl"}, nil, `NCCL_PROTO="LL", and now it is ""`},
-		"native of both":         {both, nil, nil, ""},
-		"native, other": {[]record.Result{rec("native", map[string]string{"NCCL_IB_TC": "106"})},
-			nil, nil, `NCCL_IB_TC="106", and now it is "0"`},
-		"other ranks": {[]record.Result{{Hosts: []string{"a"}, Ranks: 4, Groups: 1}}, nil, nil, "with 4 ranks"},
+		"the same file":         {nccl(nil, tree), nccl(nil, tree), ""},
+		"from shell to file":    {nccl(env{"NCCL_ALGO": "Tree"}), nccl(nil, tree), ""},
+		"another value":         {nccl(nil, tree), nccl(nil, set("NCCL_ALGO", "Ring")), `NCCL_ALGO="Tree", and now it is "Ring" (see ` + file},
+		"a new line":            {nccl(nil), nccl(nil, tree), `NCCL_ALGO="", and now it is "Tree"`},
+		"a line less":           {nccl(nil, tree), nccl(nil), `NCCL_ALGO="Tree", and now it is ""`},
+		"unset by the job":      {nccl(nil), nccl(env{"NCCL_ALGO": ""}), ""},
+		"on another node":       {nccl(nil, set("NCCL_IB_TC", "3", 0)), nccl(nil, set("NCCL_IB_TC", "3", 1)), `NCCL_IB_TC="3" on a`},
+		"on the same node":      {nccl(nil, set("NCCL_IB_TC", "3", 1)), nccl(nil, set("NCCL_IB_TC", "3", 1)), ""},
+		"with its log":          {nccl(nil), nccl(env{"NCCL_DEBUG": "INFO"}), ""},
+		"a new provider":        {nccl(nil), nccl(env{"FI_PROVIDER": "efa"}), `FI_PROVIDER=""`},
+		"older release on EFA":  {earlier(nccl(nil), nil), nccl(env{"FI_PROVIDER": "efa"}), ""},
+		"only logged":           {earlier(nccl(nil), env{"NCCL_ALGO": "Tree"}), nccl(nil, tree), ""},
+		"native, other":         {native(env{"NCCL_IB_TC": "106"}), native(nil), `NCCL_IB_TC="106", and now it is "0"`},
+		"native, a new default": {native(nil), native(env{"NCCL_IB_ECE_ENABLE": "1"}), ""},
+		"native, a new value":   {native(nil), native(env{"NCCL_IB_ECE_ENABLE": "0"}), `NCCL_IB_ECE_ENABLE="1", and now it is "0"`},
+		"native, a topology":    {native(nil), native(nil, topology), `NCCL_TOPO_FILE=""`},
+		"it was not stored":     {earlier(native(nil), nil), native(nil, topology), ""},
 	} {
-		r := &Request{Engines: c.engines, Settings: native, NCCL: c.nccl}
-		if err := r.CheckSameSetup(c.kept, nodes); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		err := checkSameSettings(c.stored, c.now, nil)
+		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v; want %q", name, err, c.want)
 		}
 	}
+	if err := checkSameSettings(nccl(nil), nccl(nil, tree), []string{tree.Name}); err != nil {
+		t.Errorf("a variable that a sweep varies: %v", err)
+	}
 }
 
-func TestResumesTakesTheDefaultForAMissingSetting(t *testing.T) {
-	const name = "NCCL_IB_ECE_ENABLE"
-	stored, _, err := settings.Parse(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	delete(stored, name)
-	kept := []record.Result{{Engine: "native", Config: stored, Hosts: []string{"a"}, Ranks: 2, Groups: 1}}
-	resume := func(env ...string) error {
-		values, _, err := settings.Parse(env)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return (&Request{Settings: values}).CheckSameSetup(kept, []launch.Node{{Host: "a", Ranks: 2}})
-	}
-	if err := resume(); err != nil {
-		t.Errorf("with the default: %v", err)
-	}
-	want := name + `="1", and now it is "0"`
-	if err := resume(name + "=0"); err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("with another value: %v; want %q", err, want)
+func TestResumesOnlyWithTheSameRanks(t *testing.T) {
+	kept := []record.Result{{Hosts: []string{"a"}, Ranks: 4, Groups: 1}}
+	if err := new(Request).CheckSameSetup(kept, []launch.Node{{Host: "a", Ranks: 2}}); err == nil {
+		t.Error("two ranks continue four")
 	}
 }
 

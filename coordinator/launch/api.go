@@ -64,6 +64,7 @@ type Accepted struct {
 	Why  string           `json:"why"`
 	// LacksIface is true if the node has no interface for an optional Spec.Iface.
 	LacksIface bool `json:"lacks_iface,omitempty"`
+	Ignored
 	// ServesMetrics is true if the worker exports metrics. It then gets the results when the job ends.
 	ServesMetrics bool `json:"serves,omitempty"`
 }

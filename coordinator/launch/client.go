@@ -25,7 +25,7 @@ type Client struct {
 	Command     string                                 // the busbw subcommand, shown to others who find the workers busy
 	Iface       Iface                                  // selects the data network of all jobs
 	BusyTimeout time.Duration                          // how long to wait for busy workers
-	Note        func(string)                           // optional; reports what slows a running launch
+	Note        func(string)                           // optional; reports what slows a running launch, and what nodes ignore
 	Waiting     func(why error, timeout time.Duration) // optional; called once if workers are busy
 	Stacks      io.Writer                              // optional; receives the faulting stack of a runner that crashes
 	Owned       io.Closer                              // optional; the workers, if they end with this client
@@ -34,6 +34,7 @@ type Client struct {
 
 	mu       sync.Mutex
 	attempts map[string]int // starts so far, by the job ID of the first
+	ignored  []string       // what warnOfIgnored has reported
 }
 
 // Start starts a runner on each member. The members must be the spec's nodes.
@@ -66,6 +67,9 @@ func (c *Client) Start(ctx context.Context, members []cluster.Member, spec Spec)
 		return nil, err
 	}
 	s.stacks = c.Stacks
+	for node, ignored := range s.ignored {
+		c.warnOfIgnored(spec.Nodes[node].Host, ignored)
+	}
 	return s, nil
 }
 
@@ -110,15 +114,24 @@ func (c *Client) NodeInfo(ctx context.Context, m cluster.Member) (info NodeInfo,
 	return info, err
 }
 
+// NodeTopology is a worker's answer to PathTopo.
+type NodeTopology struct {
+	record.Topology
+	Ignored
+}
+
 // Topology queries how the devices of a worker's machine are connected.
 func (c *Client) Topology(ctx context.Context, m cluster.Member) (t record.Topology, err error) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	r := newRemote(c.Identity(), "node "+m.String(), m)
 	defer r.close()
-	if err := r.callWithRetry(ctx, http.MethodGet, withPortSettings(PathTopo, c.Iface.addTo(url.Values{})), nil, &t); err != nil {
+	var answer NodeTopology
+	if err := r.callWithRetry(ctx, http.MethodGet, withPortSettings(PathTopo, c.Iface.addTo(url.Values{})), nil, &answer); err != nil {
 		return t, err
 	}
+	t = answer.Topology
+	c.warnOfIgnored(m.Host, answer.Ignored)
 	if err := t.Check(); err != nil {
 		return record.Topology{}, fmt.Errorf("node %s: its topology: %w", m, err)
 	}

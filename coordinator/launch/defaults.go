@@ -19,11 +19,15 @@ import (
 func (p *Spec) ApplyDefaults(own map[string]string, home string) error {
 	p.Files = nil
 	p.applyIface()
-	for _, name := range slices.Sorted(maps.Keys(own)) {
-		p.applyOwn(name, own)
+	env := map[string]string{}
+	maps.Copy(env, own)
+	if named := ncclenv.From(p.Variables()).ConfFile; named != "" || p.sets(ncclenv.ConfFileName) {
+		env[ncclenv.ConfFileName] = named
 	}
-	for _, s := range settings.ReadConfFiles(settings.ConfFilePaths(ncclenv.From(p.Variables()).ConfFile, home)) {
-		if err := p.applyFile(s); err != nil {
+	for _, s := range settings.OnThisNode(env, home) {
+		if s.File == "" {
+			p.applyOwn(s.Name, own)
+		} else if err := p.applyFile(settings.FileSetting{Name: s.Name, Value: s.Value, File: s.File}); err != nil {
 			return err
 		}
 	}
@@ -71,9 +75,15 @@ func (p *Spec) sets(name string) bool {
 
 // applyOwn applies one variable of the worker's environment, unless the job sets it.
 func (p *Spec) applyOwn(name string, own map[string]string) {
-	value := own[name]
+	value, isOwn := own[name]
 	_, set := p.NCCL[name]
-	if value == "" || set || p.NCCL == nil && (p.sets(name) || !strings.HasPrefix(name, "NCCL_")) {
+	if !isOwn || set || p.NCCL == nil && (p.sets(name) || !strings.HasPrefix(name, "NCCL_")) {
+		return
+	}
+	if value == "" {
+		if p.NCCL != nil {
+			p.NCCL[name] = "" // or NCCL would take it from a file
+		}
 		return
 	}
 	s := settings.FileSetting{Name: name, Value: record.RedactValue(name, value), File: record.WorkerEnvironment}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -19,7 +18,7 @@ func TestWorkerDefaults(t *testing.T) {
 	if err := os.WriteFile(conf, []byte("NCCL_IB_TC=7\nNCCL_IB_TIMEOUT=22\nNCCL_NET_GDR_LEVEL=PIX\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	own := map[string]string{"NCCL_CONF_FILE": conf, "NCCL_IB_TC": "106", "NCCL_IB_SL": "3", "NCCL_IB_GDR_LEVEL": "SYS", "NCCL_ALGO": "Tree",
+	own := map[string]string{"NCCL_CONF_FILE": conf, "NCCL_IB_TC": "106", "NCCL_IB_SL": "3", "NCCL_NET_GDR_LEVEL": "SYS", "NCCL_ALGO": "Tree",
 		"NCCL_PROTO": "LL", "NCCL_P2P_LEVEL": "near", "FI_PROVIDER": "efa", "UCX_AUTH_TOKEN": "hush"}
 	apply := func(nccl map[string]string) (p Spec, listed string) {
 		values, _, _ := settings.Parse(nil)
@@ -39,14 +38,14 @@ func TestWorkerDefaults(t *testing.T) {
 			t.Errorf("native: %s=%q, want %q", name, p.Settings[name], want)
 		}
 	}
-	if want := "ALGO:false CONF_FILE:true IB_GDR_LEVEL:true IB_TC:true P2P_LEVEL:false PROTO:false IB_TIMEOUT:true "; listed != want {
+	if want := "ALGO:false CONF_FILE:true IB_TC:true NET_GDR_LEVEL:true P2P_LEVEL:false PROTO:false IB_TIMEOUT:true "; listed != want {
 		t.Errorf("native: lists %s, want %s", listed, want)
 	}
 
 	job := map[string]string{"NCCL_IB_SL": "0", "NCCL_PROTO": "", "FI_PROVIDER": "tcp"}
 	want := maps.Clone(own)
 	maps.Copy(want, job)
-	want["NCCL_IB_TIMEOUT"], want["NCCL_NET_GDR_LEVEL"] = "22", "PIX"
+	want["NCCL_IB_TIMEOUT"] = "22"
 	p, listed = apply(job)
 	if !maps.Equal(p.NCCL, want) || strings.Contains(listed, "PROTO") || strings.Contains(fmt.Sprint(p.Files), "hush") {
 		t.Errorf("NCCL gets %v, want %v; listed: %v", p.NCCL, want, p.Files)
@@ -57,8 +56,8 @@ func TestWorkerDefaults(t *testing.T) {
 func TestPrecedenceOnNCCL(t *testing.T) {
 	const absent = "absent"
 	for _, name := range []string{"NCCL_ALGO", "NCCL_P2P_DISABLE", "NCCL_MAX_NCHANNELS", "NCCL_NVLS_ENABLE", "FI_PROVIDER"} {
-		for i := range 3 * 2 * 2 {
-			job, worker, file := []string{absent, "", "1"}[i%3], []string{absent, "2"}[i/3%2], []string{absent, "3"}[i/6]
+		for i := range 3 * 3 * 2 {
+			job, worker, file := []string{absent, "", "1"}[i%3], []string{absent, "", "2"}[i/3%3], []string{absent, "3"}[i/9]
 			p, own, home := Spec{Settings: map[string]string{}, NCCL: map[string]string{}}, map[string]string{}, t.TempDir()
 			var want, wantFrom string
 			if file != absent {
@@ -69,6 +68,9 @@ func TestPrecedenceOnNCCL(t *testing.T) {
 			}
 			if worker != absent {
 				own[name], want, wantFrom = worker, worker, record.WorkerEnvironment
+			}
+			if worker == "" {
+				wantFrom = ""
 			}
 			if job != absent {
 				p.NCCL[name], want, wantFrom = job, job, ""
@@ -111,9 +113,6 @@ func TestConfLinesAreReadAsNCCLReadsThem(t *testing.T) {
 		var listed []settings.FileSetting
 		if want != "" {
 			listed = []settings.FileSetting{{Name: name, Value: want, File: path}}
-		}
-		if got := settings.ConfAssignments([]string{path}); !slices.Equal(got, listed) {
-			t.Errorf("%q assigns %q, want %q", text, got, listed)
 		}
 		p := Spec{NCCL: map[string]string{"NCCL_CONF_FILE": path}}
 		if err := p.ApplyDefaults(nil, ""); err != nil || p.NCCL[name] != want || fmt.Sprint(p.Files) != fmt.Sprint(listed) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/settings"
+	"busbw/reports/sliceutil"
 )
 
 // nccl.conf files extend a spec as they extend NCCL's environment. The user's values win, then the first file and
@@ -24,14 +25,15 @@ func TestApplyConfFiles(t *testing.T) {
 		return path
 	}
 	own := write(".nccl.conf",
-		"#NCCL_IB_SL=3\nNCCL_IB_TC=106\r\nNCCL_IB_TC=7\nNCCL_ALGO=Ring\nNCCL_IB_TIMEOUT=22\nAWS_SECRET_ACCESS_KEY=hush\nNCCL_DEBUG=INFO\nNCCL_IB_GDR_LEVEL=SYS\nno line")
+		"#NCCL_IB_SL=3\nNCCL_IB_TC=106\r\nNCCL_IB_TC=7\nNCCL_ALGO=Ring\nNCCL_IB_TIMEOUT=22\nAWS_SECRET_ACCESS_KEY=hush\nNCCL_DEBUG=INFO\nNCCL_NET_GDR_LEVEL=SYS\nno line")
+	describe := func(f settings.FileSetting) string { return f.Name + "=" + f.Value + " by " + f.File }
 	other := write("other.conf", "NCCL_IB_HCA==mlx5_1\n")
 	for _, tc := range []struct {
 		given []string
 		named string
 		want  string
 	}{
-		{nil, "", "[NCCL_IB_TC=106 by " + own + " NCCL_ALGO=Ring by " + own + " NCCL_IB_TIMEOUT=22 by " + own + " NCCL_IB_GDR_LEVEL=SYS by " + own + "]"},
+		{nil, "", "[NCCL_IB_TC=106 by " + own + " NCCL_ALGO=Ring by " + own + " NCCL_IB_TIMEOUT=22 by " + own + " NCCL_NET_GDR_LEVEL=SYS by " + own + "]"},
 		{[]string{"NCCL_ALGO", "NCCL_IB_TIMEOUT", "NCCL_NET_GDR_LEVEL"}, "", "[NCCL_IB_TC=106 by " + own + "]"},
 		{nil, other, "[NCCL_IB_HCA==mlx5_1 by " + other + "]"},
 	} {
@@ -40,12 +42,12 @@ func TestApplyConfFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		p := Spec{Settings: values, Given: tc.given}
-		if err := p.ApplyDefaults(nil, home); err != nil || fmt.Sprint(p.Files) != tc.want {
+		if err := p.ApplyDefaults(nil, home); err != nil || fmt.Sprint(sliceutil.Map(p.Files, describe)) != tc.want {
 			t.Errorf("given %v, file %q: %v, %v; want %s", tc.given, tc.named, p.Files, err, tc.want)
 		}
 		for _, f := range p.Files {
 			if isApplied := p.Settings[settings.CurrentName(f.Name)] == f.Value; isApplied == f.Unused || f.Unused != settings.IsRunWide(f.Name) {
-				t.Errorf("%s is %q in the plan", f, p.Settings[f.Name])
+				t.Errorf("%s is %q in the plan", describe(f), p.Settings[f.Name])
 			}
 		}
 	}

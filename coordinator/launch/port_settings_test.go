@@ -9,7 +9,7 @@ import (
 )
 
 func TestAWorkerGetsEachVariableThatItsChecksRead(t *testing.T) {
-	want := map[string]string{"NCCL_ALGO": "the worker's"}
+	want := map[string]string{}
 	t.Setenv("NCCL_ALGO", "not sent")
 	for i, name := range ncclenv.CheckedNames() {
 		if _, known := ncclenv.Lookup(name); !known || ncclenv.Checked(i).Name() != name {
@@ -18,11 +18,13 @@ func TestAWorkerGetsEachVariableThatItsChecksRead(t *testing.T) {
 		want[name] = "=a&b " + name
 		t.Setenv(name, want[name])
 	}
+	want[ncclenv.HCAName] = "" // which unsets it
+	t.Setenv(ncclenv.HCAName, "")
 	sent, err := url.Parse(withPortSettings(PathCheck, url.Values{}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	got := ApplyPortSettings(map[string]string{"NCCL_ALGO": "the worker's", "NCCL_IB_GID_INDEX": "1"}, sent.Query())
+	got := PortSettings(sent.Query())
 	if !maps.Equal(got, want) {
 		t.Errorf("got %q, expected %q", got, want)
 	}

@@ -38,6 +38,7 @@ type Session struct {
 
 	resultsMu     sync.Mutex      // guards the next two fields
 	servesMetrics []bool          // per node
+	ignored       []Ignored       // per node
 	results       []record.Result // the latest, for workers that export metrics
 
 	doMu     sync.Mutex // held by Do
@@ -246,6 +247,7 @@ func start(ctx context.Context, id *cluster.Identity, self cluster.Member, membe
 	}
 	for i := range s.remotes {
 		s.servesMetrics = append(s.servesMetrics, accepted[i].ServesMetrics)
+		s.ignored = append(s.ignored, accepted[i].Ignored)
 		s.nodes[i].Addr = accepted[i].Data.Addr.String() // chosen with the spec's settings
 	}
 	s.work.Go(s.loop)

@@ -65,9 +65,9 @@ func (a *acceptRun) hostsWithPorts() map[string]bool {
 
 // noteSocketsSetting records the setting with which all nodes of a result ask for sockets, if there is one.
 func (a *acceptRun) noteSocketsSetting(r *record.Result) {
-	if disable := r.Setting(ncclenv.IBDisableName); ncclenv.DisablesRDMA(disable) {
+	if disable := r.SettingOfAll(ncclenv.IBDisableName); ncclenv.DisablesRDMA(disable) {
 		a.socketsSetting = ncclenv.IBDisableName + "=" + disable
-	} else if strings.EqualFold(r.Setting(networkVariable), socketNetwork) {
+	} else if strings.EqualFold(r.SettingOfAll(networkVariable), socketNetwork) {
 		a.socketsSetting = networkVariable + "=" + socketNetwork
 	}
 }

@@ -533,6 +533,8 @@ func TestSocketsSettingOfAFile(t *testing.T) {
 		{record.Result{Defaults: record.NodeSettings{unused}}, ""},
 	} {
 		var a acceptRun
+		c.result.Engine, c.result.Hosts = record.NCCLEngine, []string{"a", "b"}
+		c.result.MergeDefaults()
 		if a.noteSocketsSetting(&c.result); a.socketsSetting != c.want {
 			t.Errorf("case %d: %q, want %q", i, a.socketsSetting, c.want)
 		}

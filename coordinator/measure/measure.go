@@ -63,7 +63,7 @@ func (u UsageError) Unwrap() error { return u.error }
 // ErrInterrupted is returned by a measurement that was interrupted before its first result.
 var ErrInterrupted = errors.New("interrupted: nothing was measured")
 
-// ErrCannotResume means that a resumed run or sweep would mix two versions of NCCL, or two kinds of node. Only a launch shows that.
+// ErrCannotResume means that a resumed run or sweep would mix two settings, NCCL versions or kinds of node. Only a launch shows that.
 var ErrCannotResume = errors.New("cannot resume")
 
 // withCluster gathers the workers, calls do, and leaves the cluster in any case.

@@ -138,6 +138,10 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 			return err
 		}
 	}
+	if err := r.checkSameSettings(b); err != nil {
+		return err
+	}
+	r.continued = nil // the log has what is needed of them
 	cases, err := b.FitToRails(slices.Clone(r.cases))
 	if err != nil {
 		return UsageError{err}

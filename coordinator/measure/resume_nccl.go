@@ -2,7 +2,6 @@ package measure
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -43,19 +42,10 @@ func (w workload) checkSameNCCL(r *record.Result) error {
 		ErrCannotResume, w.storedNCCL, now, settings.PreloadName, settings.LibraryPathName)}
 }
 
-// checkHomeSettings returns ErrCannotResume if a new result has a variable from ~/.nccl.conf that stored ones were measured without.
-// Until release 0.12, NCCL did not get the variables of that file.
-func (w workload) checkHomeSettings(r *record.Result) error {
-	for _, v := range r.Defaults {
-		lacksIt := func(s record.Result) bool {
-			_, isSetByJob := s.Config[v.Name]
-			isSetByNode := slices.ContainsFunc(s.Defaults, func(d record.NodeSetting) bool { return d.Name == v.Name })
-			return s.OnNCCL() && len(s.Seconds) > 0 && !isSetByJob && !isSetByNode
-		}
-		if r.OnNCCL() && path.Base(v.From) == settings.HomeConfName && slices.ContainsFunc(w.stored, lacksIt) {
-			return UsageError{fmt.Errorf("%w: %.200q sets %.80q, and the stored results were measured without it; "+
-				"move that file aside, or start again without --resume", ErrCannotResume, v.From, v.Name)}
-		}
+// checkSameSettings returns ErrCannotResume unless a launch has the settings of the results that it continues.
+func (w workload) checkSameSettings(b *bench.Bench) error {
+	if err := b.CheckSameSettings(w.continued, w.cases, w.varied); err != nil {
+		return UsageError{fmt.Errorf("%w: %w: restore that setting, or start again without --resume", ErrCannotResume, err)}
 	}
 	return nil
 }

@@ -123,6 +123,8 @@ type workload struct {
 
 	storedNCCL string          // the version with which the resumed results were measured, or ""
 	stored     []record.Result // the resumed results
+	continued  []record.Result // those whose settings a launch must have
+	varied     []string        // the settings that may differ from theirs
 }
 
 func newWorkload(req *bench.Request, nodes []launch.Node) (workload, error) {
@@ -172,6 +174,7 @@ func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *result
 		w := &loads[i]
 		w.omitted, w.minGBps, w.skipped = missingSettings(file.stored), o.MinGBps, skipped
 		if own := o.storedOn(file.stored, len(w.nodes)); len(own) > 0 {
+			w.continued = own
 			w.req.MaxPorts = bench.PortsPerRank(own) // earlier releases used one port per rank
 		}
 		if o.Repeat > 0 {
@@ -273,6 +276,9 @@ func (l *launcher) measureLaunch(
 	for hung := 0; len(left) > 0 && err == nil; hung++ {
 		l.nextLaunch = number
 		err = l.launchOnce(ctx, l.members, w.nodes, w.req, func(ctx context.Context, b *bench.Bench) (err error) {
+			if err := w.checkSameSettings(b); err != nil {
+				return err
+			}
 			if hung == 0 {
 				if left, err = w.prepareCases(ctx, b); err != nil {
 					return err
@@ -295,7 +301,7 @@ func (l *launcher) measureLaunch(
 				} else if err != nil {
 					return caseError(c, err)
 				}
-				if err := cmp.Or(w.checkSameNCCL(&res), w.checkHomeSettings(&res)); err != nil {
+				if err := w.checkSameNCCL(&res); err != nil {
 					return err
 				}
 				res = w.withTask(omitDefaults(res, w.omitted))

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -171,6 +172,7 @@ func (s *sweep) prepare(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", s.Manifest.Variants[i].Name, err)
 		}
 		w.omitted, w.storedNCCL, w.stored = missingSettings(stored), storedNCCL(stored, req), stored
+		w.continued, w.varied = s.continuedBy(i, stored)
 		s.workloads = append(s.workloads, w)
 	}
 	if err := s.planLaunches(); err != nil {
@@ -180,6 +182,23 @@ func (s *sweep) prepare(ctx context.Context) error {
 		return nil
 	}
 	return s.createFiles()
+}
+
+// continuedBy returns the stored results whose settings a variant must have: its own, or else those of the other variants,
+// without the settings that the sweep varies.
+func (s *sweep) continuedBy(variant int, stored []record.Result) (results []record.Result, varied []string) {
+	if variant < len(s.files) && len(record.WithoutIncidents(s.files[variant].results)) > 0 {
+		return s.files[variant].results, nil
+	}
+	for _, v := range s.Manifest.Variants {
+		for name := range v.Env {
+			varied = textfmt.AppendUnique(varied, name, settings.CurrentName(name))
+		}
+	}
+	if slices.Contains(varied, ncclenv.ConfFileName) { // another file may change any setting
+		return nil, nil
+	}
+	return stored, varied
 }
 
 // planLaunches sets the number of launches of a new sweep. For a resumed one, it verifies the hosts and ranks.

@@ -14,10 +14,10 @@ import (
 
 // excludesNVLS reports whether the settings, the type or the reduction of a run keep NCCL from using NVLink SHARP.
 func excludesNVLS(r *record.Result) bool {
-	algorithms := strings.ToLower(r.Setting("NCCL_ALGO"))
+	algorithms := strings.ToLower(r.SettingOfAll("NCCL_ALGO"))
 	excluding := strings.Contains(algorithms, "^")
 	notAllowed := algorithms != "" && strings.Contains(algorithms, "nvls") == excluding
-	return r.Setting("NCCL_NVLS_ENABLE") == "0" || notAllowed || !switchCanReduce(r)
+	return r.SettingOfAll("NCCL_NVLS_ENABLE") == "0" || notAllowed || !switchCanReduce(r)
 }
 
 // cannotUseNVLS is excludesNVLS, or an NCCL before 2.17, which added NVLS.
@@ -63,7 +63,7 @@ func switchCanReduce(r *record.Result) bool {
 
 // ranNVLS reports whether a result shows that NCCL used NVLink SHARP.
 func ranNVLS(r *record.Result) bool {
-	allowed := strings.ToLower(r.Config["NCCL_ALGO"])
+	allowed := strings.ToLower(r.SettingOfAll("NCCL_ALGO"))
 	isOther := func(word string) bool { return !strings.HasPrefix(word, "nvls") }
 	forced := allowed != "" && !slices.ContainsFunc(strings.Split(allowed, ","), isOther)
 	return forced || ncclpath.Of(r.Effective).Multicast

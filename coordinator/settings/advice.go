@@ -35,7 +35,12 @@ func (v Variant) LimitedTo(results, baseline []record.Result) Variant {
 	if len(ran) == 0 || slices.ContainsFunc(results, lacksPrefixes) {
 		return v
 	}
-	before := map[string]string{algorithmName: valueIn(baseline, algorithmName), protocolName: valueIn(baseline, protocolName)}
+	before := map[string]string{algorithmName: "", protocolName: ""}
+	for name := range before {
+		for i := range baseline {
+			before[name] = cmp.Or(before[name], baseline[i].SettingOfAll(name))
+		}
+	}
 	list := func(name, op string) string {
 		if value, set := v.Settings[name]; set && ran[op] {
 			return ncclenv.ListFor(value, op)
@@ -74,17 +79,6 @@ func anyAlgorithm(op string) string {
 		return "^PAT"
 	}
 	return "^Tree"
-}
-
-// valueIn returns the value that a variable had in some results. Only NCCL's log shows one from an nccl.conf file.
-func valueIn(results []record.Result, name string) (value string) {
-	for i := range results {
-		value = cmp.Or(value, results[i].Config[name], results[i].Effective[name])
-	}
-	if value == record.DiffersByNode || strings.Contains(value, "/") { // no line can repeat it
-		return ""
-	}
-	return value
 }
 
 // ForcesLL128 reports whether the variant names LL128 as a protocol to use.

@@ -41,7 +41,7 @@ func Help(width int) string {
 // Environ is Parse for this process's environment, extended by this machine's nccl.conf files. It is for commands that do
 // not take the run-wide variables from their nodes.
 func Environ() (map[string]string, []string, error) {
-	env, from := addConfFiles(os.Environ())
+	env, from := environWithConfFiles()
 	values, notes, err := Parse(env)
 	return values, append(from, notes...), err
 }
@@ -85,6 +85,9 @@ func Parse(env []string) (values map[string]string, notes []string, err error) {
 		values[v.Name] = value
 	}
 	c := ncclenv.From(values)
+	if c.TopoFile == "" { // so that results equal those of the releases that did not know it
+		delete(values, ncclenv.TopoFileName)
+	}
 	if c.MinCTAs > c.MaxCTAs {
 		return nil, nil, fmt.Errorf("NCCL_MIN_CTAS=%d is more than NCCL_MAX_CTAS=%d", c.MinCTAs, c.MaxCTAs)
 	}

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -106,8 +105,7 @@ func storedCause(results []*record.Result, missed bool) *record.Finding {
 
 // choosesPeerAccess reports whether a setting has decided where NCCL uses peer access.
 func choosesPeerAccess(r *record.Result) bool {
-	value := func(name string) string { return cmp.Or(r.Effective[name], r.Config[name]) }
-	return nccllog.ForbidsP2P(value) || value(record.P2PLevelName) != ""
+	return nccllog.ForbidsP2P(r.Setting) || r.Setting(record.P2PLevelName) != ""
 }
 
 func leavesPeerAccessUnused(r *record.Result) bool {

@@ -46,6 +46,9 @@ func lacks(r *record.Result, d string) bool {
 	if d == hostsDimension {
 		return record.IsUnnamed(r.Hosts)
 	}
+	if !r.Records(d) {
+		return true
+	}
 	neverRan := r.Error != "" && slices.Contains(derivedDimensions, d)
 	isOptional := d == scheduleDimension || d == layoutDimension || d == timingDimension || d == spanDimension
 	return (isOptional || neverRan) && dimension(r, d) == ""
@@ -104,8 +107,8 @@ func dimension(r *record.Result, what string) string {
 	case scheduleDimension:
 		return scheduleOf(r)
 	}
-	if v, ok := r.Config[what]; ok {
-		return record.RedactValue(what, v)
+	if _, ok := r.Config[what]; ok || strings.HasPrefix(what, "NCCL_") && r.Setting(what) != "" {
+		return record.RedactValue(what, r.Setting(what))
 	}
 	switch what { // busbw's own results have these elsewhere
 	case loggedNCCLVersion:

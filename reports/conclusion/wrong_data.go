@@ -182,11 +182,7 @@ func ncclVersionOf(r *record.Result) string {
 
 // listOf returns the part of NCCL_ALGO or NCCL_PROTO that applies to the operation of r, or "" if there is none on all its nodes.
 func listOf(r *record.Result, variable string) string {
-	setting := cmp.Or(r.Effective[variable], r.Config[variable])
-	if setting == record.DiffersByNode {
-		return ""
-	}
-	return ncclenv.ListFor(setting, strings.ReplaceAll(r.Op, "_", ""))
+	return ncclenv.ListFor(r.SettingOfAll(variable), strings.ReplaceAll(r.Op, "_", ""))
 }
 
 const ll128 = "LL128"

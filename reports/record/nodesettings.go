@@ -13,6 +13,9 @@ const WorkerEnvironment = "the worker's environment"
 // IfaceFlag is the NodeSetting.From of an NCCL_SOCKET_IFNAME that the command's flag has set.
 const IfaceFlag = "--iface"
 
+// TrustedDirsFlag is the NodeSetting.From of a variable that a worker has unset, because it does not trust the job's file.
+const TrustedDirsFlag = "--trusted-dirs"
+
 // DiffersByNode is the value in Result.Config of a variable that is not the same on all nodes.
 const DiffersByNode = "(differs between nodes)"
 
@@ -27,17 +30,6 @@ type NodeSetting struct {
 
 // NodeSettings has one entry for each value of each variable, sorted by name and then by falling number of nodes.
 type NodeSettings []NodeSetting
-
-// Setting returns the value of a variable on all nodes of a result, or "". Unlike Config, it includes those of nccl.conf.
-func (r *Result) Setting(name string) string {
-	value := r.Config[name]
-	for _, s := range r.Defaults {
-		if value == "" && s.Name == name && s.Nodes == nil && !s.Unused {
-			value = s.Value
-		}
-	}
-	return value
-}
 
 // MaxNodeValues is the number of values that are kept of one variable. One more entry, whose Value is DiffersByNode,
 // stands for the others.

@@ -2,10 +2,13 @@ package record
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/reports/lazyregexp"
 )
 
@@ -23,6 +26,35 @@ func (r *Result) LogFailure() string {
 		}
 	}
 	return r.Stated.Failure
+}
+
+// Predates reports whether r is from before release 0.minor. The first releases had no number.
+func (r *Result) Predates(minor int) bool {
+	var ownMajor, ownMinor int
+	_, err := fmt.Sscanf(r.Source, "busbw %d.%d", &ownMajor, &ownMinor)
+	return err != nil || ownMajor == 0 && ownMinor < minor
+}
+
+// Records reports whether r would show a variable that was set. Up to release 0.13, the native engine followed the
+// NCCL_TOPO_FILE of /etc/nccl.conf, but did not store it.
+func (r *Result) Records(name string) bool {
+	return name != ncclenv.TopoFileName || r.Engine != NativeEngine || !r.Predates(14)
+}
+
+// UpgradeLinkDefaults supplies the Defaults of a link test of release 0.13 or earlier. It has them only in Effective, as
+// "VALUE by SOURCE", and does not tell which nodes had them.
+func (r *Result) UpgradeLinkDefaults() {
+	if !r.LinkTest() || r.Defaults != nil || !r.Predates(14) {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Effective)) {
+		if value, from, ok := strings.Cut(r.Effective[name], " by "); ok && strings.HasPrefix(name, "NCCL_") {
+			if strings.Contains(from, " by ") {
+				value = DiffersByNode
+			}
+			r.Defaults = append(r.Defaults, NodeSetting{Name: name, Value: value, From: from})
+		}
+	}
 }
 
 // UpgradeGaps supplies the Gaps of a record of release 0.8 or earlier, which has them only as notes. The prefixes are the

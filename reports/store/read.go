@@ -164,6 +164,8 @@ func decode(line []byte) (res record.Result, err error) {
 	res.RankMean = slices.Clone(res.RankMean)
 	res.UpgradeTiming()
 	res.UpgradeGaps()
+	res.UpgradeLinkDefaults()
+	res.MergeDefaults()
 	return res, res.Check()
 }
 

@@ -41,9 +41,10 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 // handleTopology describes how this machine's devices are connected.
 func (a *agent) handleTopology(w http.ResponseWriter, r *http.Request) {
 	flushHeader(w)
-	t := a.readNode(r.Context()).TopologyWith(launch.ApplyPortSettings(Settings(), r.URL.Query()))
+	env, ignored := a.opts.TrustedDirs.queryEnvironment(r.URL.Query())
+	t := a.readNode(r.Context()).TopologyWith(env)
 	t.DataInterface = a.dataInterface(r.URL.Query())
-	writeJSON(w, t)
+	writeJSON(w, launch.NodeTopology{Topology: t, Ignored: ignored})
 }
 
 // processState returns the state letter of proc_pid_stat(5), or 0 if the process does not exist.
@@ -143,9 +144,9 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 	if again {
 		a.awaitRunner(caller)
 	}
-	o := check.Options{Watch: watch, Gbps: gbps, Since: since, Ranks: a.self.Ranks}
+	env, ignored := a.opts.TrustedDirs.queryEnvironment(q)
+	o := check.Options{Watch: watch, Gbps: gbps, Since: since, Ranks: a.self.Ranks, Settings: env}
 	o.ReadPrivileged(r.Context(), a.opts.Access)
-	o.Settings = launch.ApplyPortSettings(Settings(), q)
 	o.Ethtool, o.DataInterface = rdma.InterfaceCounters, a.dataInterface(q)
 	o.InheritedMemlock = a.inheritedMemlock
 	a.mu.Lock()
@@ -167,6 +168,9 @@ func (a *agent) handleCheck(w http.ResponseWriter, r *http.Request) {
 		n, o, recording = check.Record(n, o)
 	}
 	f, facts := check.Inspect(r.Context(), n, o)
+	if !again {
+		f = append(f, ignoredFindings(ignored)...)
+	}
 	if recording != nil {
 		a.keepRecording(caller, recording)
 	}

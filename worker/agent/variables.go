@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"maps"
 	"os"
 	"slices"
@@ -60,15 +59,4 @@ func defaults() []settings.FileSetting {
 	p := launch.Spec{Settings: map[string]string{}, NCCL: map[string]string{}}
 	_ = p.ApplyDefaults(settings.NCCLEnviron(), os.Getenv("HOME")) // a job gets the error of an invalid file
 	return p.Files
-}
-
-// Settings returns the values of the NCCL variables that this process's environment and NCCL's files give to a job.
-func Settings() map[string]string {
-	values := map[string]string{}
-	for _, s := range defaults() {
-		values[s.Name] = s.Value
-		current := settings.CurrentName(s.Name)
-		values[current] = cmp.Or(values[current], s.Value)
-	}
-	return values
 }

@@ -36,7 +36,7 @@ type Options struct {
 	Reread    func() *node.Node // queries the GPU driver for the second reading; nil: its counters have one
 	Since     *Reading          // from before a load: only what a load can break is checked, and Watch does not apply
 	Gbps      float64           // expected port rate; 0 if unknown
-	Settings  map[string]string // NCCL variables that a job gets on this node; they override those in its files
+	Settings  map[string]string // NCCL variables of a job's environment; they override those in the node's files
 	KernelLog string            // if empty, log files are read
 	Probes    []Probe           // results of registering memory with each port; nil if not tried
 	NoProbes  string            // why probing was skipped or failed

@@ -19,7 +19,7 @@ func (s *snapshot) keepDataPorts() {
 	if s.opts.Since != nil {
 		s.sorted = s.opts.Since.ports
 	} else {
-		s.sorted = s.machine.DataPorts(s.Root, s.ncclValue(ncclenv.CheckedHCA))
+		s.sorted = s.machine.DataPorts(s.tree(), s.ncclValue(ncclenv.CheckedHCA))
 	}
 	for _, h := range s.machine.HCAs {
 		isPartialCopy := len(h.Ports) == 0 && !h.Representors
@@ -98,7 +98,13 @@ func (s *snapshot) portListFindings() (out []record.Finding) {
 		f.Want, f.Remedy, f.Evidence = "active ports", remedy, evidence(ncclenv.HCAName, value)
 		out = append(out, f)
 	}
-	switch _, err := ncclenv.ParseHCAList(value); {
+	list, err := ncclenv.ParseHCAList(value)
+	if warning := list.BlanksWarning(); warning != "" && len(s.machine.HCAs) > 0 {
+		f := newFinding(findingid.NCCLConf, ncclenv.HCAName, record.Warn, warning)
+		f.Want, f.Remedy, f.Evidence = "a list without blanks", "correct it where it is set", evidence(ncclenv.HCAName, value)
+		out = append(out, f)
+	}
+	switch {
 	case len(s.machine.HCAs) == 0 || value == "":
 	case err != nil:
 		fail(findingid.NCCLConf, ncclenv.HCAName, err.Error(), "correct it, or unset it")

@@ -7,13 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
-	"busbw/worker/judge"
-	"busbw/worker/node"
 )
 
 // facts returns the values that should be equal on all nodes, or unique in the case of host name and machine id. It
@@ -57,14 +56,9 @@ func (s *snapshot) facts() map[string]string {
 
 // ncclFact returns the settings in NCCL's configuration files.
 func (s *snapshot) ncclFact() string {
-	var files []string
-	for _, file := range node.NCCLFiles() {
-		set := sliceutil.Map(s.parseNCCLFile(file), func(x judge.Setting) string { return x.Name + "=" + x.Value })
-		if slices.Sort(set); set != nil {
-			files = append(files, strings.Join(set, ", "))
-		}
-	}
-	return cmp.Or(strings.Join(files, "; "), "none sets anything")
+	set := sliceutil.Map(s.fileSettings(), func(x ncclenv.Setting) string { return x.Name + "=" + x.Value })
+	slices.Sort(set)
+	return cmp.Or(strings.Join(set[:min(len(set), 2*maxShownSettings)], ", "), "none sets anything")
 }
 
 func (s *snapshot) gpuFacts(put func(name, value string)) {

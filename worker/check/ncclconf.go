@@ -1,6 +1,8 @@
 package check
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,7 +11,6 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
-	"busbw/worker/node"
 	"busbw/worker/topo"
 )
 
@@ -26,23 +27,31 @@ func (s *snapshot) ncclValue(variable ncclenv.Checked) string {
 	return s.NCCLValue(s.opts.Settings, variable)
 }
 
-const topoFileName = "NCCL_TOPO_FILE"
+// tree returns the PCI tree that NCCL sees on this node.
+func (s *snapshot) tree() topo.Tree { return s.Tree(s.opts.Settings) }
 
+// maxShownSettings limits the settings of one finding.
+const maxShownSettings = 32
+
+// checkNCCLConf judges what each of NCCL's files gives to a job, and the topology file, wherever that is named.
 func checkNCCLConf(s *snapshot) []record.Finding {
 	var out []record.Finding
-	known := topo.ReadTopologyFile(s.Root)
-	for _, file := range node.NCCLFiles() {
-		c := judge.NCCLFile{Origin: judge.Origin("/" + file), Name: "/" + file, Set: s.parseNCCLFile(file)}
-		if slices.ContainsFunc(c.Set, func(x judge.Setting) bool { return x.Name == topoFileName }) {
+	bySource, declared := map[string][]judge.Setting{}, s.tree().Declared
+	for _, x := range s.appliedSettings() {
+		if source := cmp.Or(x.File, environmentSource); len(bySource[source]) < maxShownSettings {
+			bySource[source] = append(bySource[source], judge.Setting{Name: x.Name, Value: x.Value})
+		}
+	}
+	for _, source := range slices.Sorted(maps.Keys(bySource)) {
+		c := judge.NCCLFile{Origin: judge.Origin(source), Name: source, Set: bySource[source]}
+		if slices.ContainsFunc(c.Set, func(x judge.Setting) bool { return x.Name == ncclenv.TopoFileName && x.Value != "" }) {
 			for _, d := range s.devicesOfKind(judge.GPU) {
-				if known[d.Addr] == nil {
+				if declared[d.Addr] == nil {
 					c.Unlisted = append(c.Unlisted, d.Addr)
 				}
 			}
 		}
-		if len(c.Set) > 0 {
-			out = append(out, judge.NCCLSettings(c))
-		}
+		out = append(out, judge.NCCLSettings(c))
 	}
 	if out == nil {
 		out = []record.Finding{newFinding(findingid.NCCLConf, "NCCL's files", record.Pass, "no settings")}
@@ -50,19 +59,38 @@ func checkNCCLConf(s *snapshot) []record.Finding {
 	return out
 }
 
-// parseNCCLFile returns the settings in one of NCCL's configuration files.
-func (s *snapshot) parseNCCLFile(file string) (set []judge.Setting) {
-	for l := range strings.Lines(s.readFile(file)) {
-		if k, v, _ := strings.Cut(record.RedactText(l, nil), "="); isNCCLSetting(l) && len(set) < 32 {
-			set = append(set, judge.Setting{Name: k, Value: strings.TrimSpace(v)})
-		}
+// environmentSource is the subject of the finding about a topology file that no configuration file names.
+const environmentSource = "the environment"
+
+// appliedSettings returns the settings of the files, without those to which the job gives another value.
+func (s *snapshot) appliedSettings() ncclenv.Settings {
+	applied := slices.DeleteFunc(s.fileSettings(), func(x ncclenv.Setting) bool {
+		i := slices.Index(ncclenv.CheckedNames(), x.Name)
+		return i >= 0 && shownValue(x.Name, s.ncclValue(ncclenv.Checked(i))) != x.Value
+	})
+	const name = ncclenv.TopoFileName
+	if file := s.ncclValue(ncclenv.CheckedTopoFile); file != "" && applied.Get(name).Name == "" {
+		applied = append(applied, ncclenv.Setting{Name: name, Value: shownValue(name, file)})
 	}
-	return set
+	return applied
 }
 
-// isNCCLSetting reports whether a line of a configuration file sets a variable, and is short enough to be shown.
-// NCCL takes blanks for part of a name.
-func isNCCLSetting(line string) bool {
-	name, _, ok := strings.Cut(line, "=")
-	return ok && strings.HasPrefix(name, "NCCL_") && !strings.ContainsAny(name, " \t") && len(line) < 200
+// fileSettings returns what NCCL's files give to a job that sets nothing else, as it may be shown.
+func (s *snapshot) fileSettings() (shown ncclenv.Settings) {
+	for _, x := range s.NCCLSettings(map[string]string{ncclenv.ConfFileName: s.ncclValue(ncclenv.CheckedConfFile)}) {
+		if x.File != "" && isShown(x) {
+			x.Value = shownValue(x.Name, x.Value)
+			shown = append(shown, x)
+		}
+	}
+	return shown
+}
+
+func shownValue(name, value string) string {
+	return strings.TrimSpace(strings.TrimPrefix(record.RedactText(name+"="+value, nil), name+"="))
+}
+
+// isShown reports whether a setting is one of NCCL's, and is short enough to be shown.
+func isShown(x ncclenv.Setting) bool {
+	return strings.HasPrefix(x.Name, "NCCL_") && (len(x.Name)+len(x.Value) < 200 || x.Name == ncclenv.TopoFileName)
 }

@@ -324,7 +324,7 @@ func checkDistance(s *snapshot) []record.Finding {
 	for _, d := range s.devicesOfKind(judge.GPU) {
 		switched[d.Addr] = len(d.Path) > 1 // more bridges than its root port
 	}
-	out := judge.NICDistances(s.topology, switched, "/"+pciDir, "", s.guest && topo.ReadTopologyFile(s.Root) == nil)
+	out := judge.NICDistances(s.topology, switched, "/"+pciDir, "", s.guest && s.tree().Declared == nil)
 	for i := range out {
 		f := &out[i]
 		gpu := slices.IndexFunc(s.pci, func(d judge.PCI) bool { return d.Addr == f.Device.PCI })

@@ -15,10 +15,9 @@ func TestChecksReadOnlyTheListedVariables(t *testing.T) {
 	otherWay := regexp.MustCompile(`os\.(Getenv|LookupEnv|Environ)\(|\bsettings\[|\b(opts|o)\.Settings\b`)
 	allowed := map[string]int{
 		"../check/check.go":      1, // passes them to the topology
-		"../check/ncclconf.go":   1, // and to NCCLValue
-		"../check/record.go":     3, // keeps only the listed ones
+		"../check/ncclconf.go":   2, // to NCCLValue, and to Tree
+		"../check/record.go":     2, // keeps only the listed ones
 		"../check/replay.go":     1, // and stores them
-		"../node/settings.go":    1, // NCCLValue
 		"../node/environment.go": 1, // what a subprocess inherits, which is no variable of NCCL
 	}
 	for _, pkg := range []string{"check", "judge", "node", "topo"} {

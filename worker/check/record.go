@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/reports/filetree"
 	"busbw/worker/node"
@@ -31,12 +30,11 @@ func Record(n *node.Node, o Options) (*node.Node, Options, *Recording) {
 	live, recorded := &snapshot{Node: n}, *n
 	r := &Recording{files: recording.New(n.Root, live.newFilter()), node: &recorded, counters: map[string]rdma.Counters{}}
 	live.putSubstitutes(r.files)
-	recorded.Root, recorded.GPUs = r.files, slices.Clone(n.GPUs)
+	recorded.Root, recorded.Home, recorded.GPUs = r.files, node.CopyHome, slices.Clone(n.GPUs)
 	for i := range recorded.GPUs {
 		recorded.GPUs[i].Serial = ""
 	}
-	o.now, o.KernelLog, o.Settings = time.Now(), keepKernelLog(o.KernelLog), maps.Clone(o.Settings)
-	maps.DeleteFunc(o.Settings, func(name, _ string) bool { return !slices.Contains(ncclenv.CheckedNames(), name) })
+	o.now, o.KernelLog, o.Settings = time.Now(), keepKernelLog(o.KernelLog), live.putNCCLFiles(r.files, o.Settings)
 	if o.Ethtool != nil {
 		o.Ethtool = r.recordEthtool(o.Ethtool)
 	}

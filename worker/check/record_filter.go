@@ -2,11 +2,11 @@ package check
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/xml"
 	"fmt"
-	"io/fs"
 	"maps"
 	"net/netip"
 	"path"
@@ -48,7 +48,7 @@ func (s *snapshot) fileRules() []fileRule {
 		{files("etc/os-release", "run/host/os-release"), keepLines("PRETTY_NAME=")},
 		{files("etc/hosts"), func(text string) string { return keepHostLines(text, hostName) }},
 		{files("etc/machine-id"), hashMachineID},
-		{node.NCCLFiles(), keepNCCLSettings},
+		{files(ncclenv.PathIn(ncclenv.SystemConfFile), ncclenv.PathIn(rootsConfFile)), keepNCCLSettings},
 		{kernelLogFiles, keepKernelLog},
 	}
 }
@@ -179,10 +179,9 @@ func hashMachineID(id string) string {
 
 func keepNCCLSettings(text string) string {
 	var kept []string
-	for l := range strings.Lines(text) {
-		name, _, _ := strings.Cut(l, "=")
-		if isNCCLSetting(l) || name == topoFileName || slices.Contains(ncclenv.CheckedNames(), name) {
-			kept = append(kept, redact(strings.TrimSpace(l)))
+	for _, x := range ncclenv.ParseConf(text) {
+		if isShown(x) || slices.Contains(ncclenv.CheckedNames(), x.Name) {
+			kept = append(kept, redact(strings.TrimSpace(x.Name+"="+x.Value)))
 		}
 	}
 	return excerpt(text, kept)
@@ -202,13 +201,41 @@ func (s *snapshot) putSubstitutes(files *recording.Recorder) {
 		limit = fmt.Sprintf("%.0f", quota*period)
 	}
 	files.Put("sys/fs/cgroup/cpu.max", fmt.Appendf(nil, "%s %d\n", limit, period))
-	info, err := fs.Stat(s.Root, topo.TopologyFile(s.Root))
-	if chains := topo.ReadTopologyFile(s.Root); err == nil && !info.IsDir() && chains != nil {
-		files.Put(topo.TopologyFile(files), topologyXML(chains))
-	}
 }
 
-// topologyXML returns a file for which topo.ReadTopologyFile returns chains. NCCL_TOPO_FILE may name any file, so none is copied.
+// The paths that a recording gives to NCCL's files. Those of the environment may name a user.
+const (
+	rootsConfFile = node.CopyHome + "/.nccl.conf"
+	usersConfFile = "/" + record.Redacted + "/nccl.conf"
+	usersTopoFile = "/" + record.Redacted + "/topology.xml"
+)
+
+// putNCCLFiles records the user's configuration file and the topology file of a job with the variables env. It returns
+// the variables with which the checks find them in the recording.
+func (s *snapshot) putNCCLFiles(files *recording.Recorder, env map[string]string) map[string]string {
+	recorded := map[string]string{}
+	for _, name := range ncclenv.CheckedNames() {
+		if value, isSet := env[name]; isSet && name != ncclenv.ConfFileName {
+			recorded[name] = value
+		}
+	}
+	if own := ncclenv.ConfFiles(env[ncclenv.ConfFileName], s.Home)[0]; own != rootsConfFile {
+		recorded[ncclenv.ConfFileName] = usersConfFile
+		if text := s.readFile(ncclenv.PathIn(own)); text != "" && own != ncclenv.SystemConfFile {
+			files.Put(ncclenv.PathIn(usersConfFile), []byte(keepNCCLSettings(text)))
+		}
+	}
+	if env[ncclenv.TopoFileName] != "" {
+		recorded[ncclenv.TopoFileName] = usersTopoFile
+	}
+	if declared := s.Tree(env).Declared; len(declared) > 0 {
+		replayed := node.Node{Root: files, Home: node.CopyHome}
+		files.Put(ncclenv.PathIn(cmp.Or(replayed.TopologyFile(recorded), topo.DefaultTopologyFile)), topologyXML(declared))
+	}
+	return recorded
+}
+
+// topologyXML returns a file that declares chains. NCCL_TOPO_FILE may name any file, so none is copied.
 func topologyXML(chains map[string][]string) []byte {
 	b := bytes.NewBufferString("<system>\n")
 	open := func(start, value string) {

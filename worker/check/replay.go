@@ -188,7 +188,8 @@ func replay(name string, files fs.FS) (*node.Node, Options, error) {
 	if hasLostLinks(files) {
 		return nil, Options{}, errLostLinks
 	}
-	return &node.Node{Name: name, Root: in.Replay(files), GPUs: in.GPUs, NoGPUs: in.NoGPUs, DataDirect: in.DataDirect}, in.options(), nil
+	n := &node.Node{Name: name, Root: in.Replay(files), Home: node.CopyHome, GPUs: in.GPUs, NoGPUs: in.NoGPUs, DataDirect: in.DataDirect}
+	return n, in.options(), nil
 }
 
 // Bounds on a stranger's inputs. No real machine comes close.

@@ -31,6 +31,7 @@ import (
 type Node struct {
 	Name   string       // display name
 	Root   fs.FS        // its root file system
+	Home   string       // the home directory of its jobs; may be ""
 	GPUs   []record.GPU // ordered by index
 	NoGPUs string       // why GPUs is incomplete; "" if it is complete, even if empty
 	ReadAt time.Time    // when Local had the answer of the GPU driver
@@ -43,7 +44,7 @@ type Node struct {
 // for the isolated form. In a copy, symbolic links that lead outside dir are not followed.
 func Read(name, dir string) (*Node, error) {
 	if dir = filepath.Clean(dir); dir == "/" {
-		n := &Node{Name: name, Root: os.DirFS("/")}
+		n := thisMachine(name)
 		n.GPUs, n.NoGPUs = LocalGPUs(n.Root)
 		n.DataDirect = topo.LocateDataDirect(n.Root)
 		return n, nil
@@ -52,7 +53,7 @@ func Read(name, dir string) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{Name: name, Root: textio.CleanFS(files)}
+	n := &Node{Name: name, Root: textio.CleanFS(files), Home: CopyHome}
 	if _, err := fs.Stat(n.Root, "sys"); err != nil {
 		if _, err := fs.Stat(n.Root, "proc"); err != nil {
 			return nil, fmt.Errorf("%s is not a machine's root directory: it has neither sys nor proc", dir)
@@ -64,6 +65,11 @@ func Read(name, dir string) (*Node, error) {
 		n.NoGPUs = "NVLink, memory, clocks and errors of the GPUs: only the driver reports them, and this is a copy of a machine's files"
 	}
 	return n, nil
+}
+
+func thisMachine(name string) *Node {
+	home, _ := os.UserHomeDir() // a service may have none
+	return &Node{Name: name, Root: os.DirFS("/"), Home: home}
 }
 
 // OpenCopy returns the directories and regular files below dir. No path or link leads out of it.
@@ -111,10 +117,11 @@ func (n *Node) Topology() record.Topology { return n.TopologyWith(nil) }
 
 // TopologyWith is like Topology, with NCCL variables that override those in the node's files.
 func (n *Node) TopologyWith(settings map[string]string) record.Topology {
-	t := topo.Read(n.Name, n.Root, n.GPUs, n.NoGPUs)
-	topo.SetRoles(&t, n.Root, n.NCCLValue(settings, ncclenv.CheckedHCA))
+	tree := n.Tree(settings)
+	t := topo.Read(n.Name, tree, n.GPUs, n.NoGPUs)
+	topo.SetRoles(&t, tree, n.NCCLValue(settings, ncclenv.CheckedHCA))
 	if n.NCCLValue(settings, ncclenv.CheckedDataDirect) != "0" {
-		topo.PairByDataDirect(&t, n.Root, n.DataDirect)
+		topo.PairByDataDirect(&t, tree, n.DataDirect)
 	}
 	gpus := sliceutil.Map(n.GPUs, func(g record.GPU) string { return g.Name })
 	t.Inventory = Inventory(n.Root, gpus)
@@ -241,7 +248,7 @@ const (
 // hangs does not affect the caller. runner is the command line of a runner, and timeout bounds the query (0 means
 // DriverTimeout).
 func Local(ctx context.Context, name string, runner []string, timeout time.Duration) *Node {
-	n := &Node{Name: name, Root: os.DirFS("/")}
+	n := thisMachine(name)
 	timeout = cmp.Or(timeout, DriverTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

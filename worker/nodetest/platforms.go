@@ -87,7 +87,7 @@ var (
 
 // Platforms returns all platforms.
 func Platforms() []*Platform {
-	return []*Platform{&dgxA100, &hgxH100, &hgxH200, &hgxB200, &gb200, &azureH100, &l40s, &mi300x, &bondedH800, &planesB300}
+	return []*Platform{&dgxA100, &hgxH100, &hgxH200, &hgxB200, &gb200, &azureH100, reorderedVM(), &l40s, &mi300x, &bondedH800, &planesB300}
 }
 
 // FieldPlatforms returns the machines of public reports that are not whole x86 servers with a NIC for each GPU.
@@ -228,8 +228,20 @@ var azureH100 = Platform{
 	}(),
 	Files: map[string]string{
 		"etc/nccl.conf":               "NCCL_IB_PCI_RELAXED_ORDERING=1\nNCCL_TOPO_FILE=/opt/microsoft/ndv5/topo.xml\nNCCL_IGNORE_CPU_AFFINITY=1",
-		"opt/microsoft/ndv5/topo.xml": flatTopology(),
+		"opt/microsoft/ndv5/topo.xml": flatTopology(0, 1, 2, 3, 4, 5, 6, 7),
 	},
+}
+
+// reorderedNICs holds the NIC of each GPU of reorderedVM.
+var reorderedNICs = []int{2, 0, 3, 1, 7, 6, 5, 4}
+
+// reorderedVM returns a virtual machine whose topology file is not in the order of the addresses, so that only the file tells
+// which NIC is a GPU's. That order is made up.
+func reorderedVM() *Platform {
+	p := azureH100
+	p.Name, p.Title = "vm-reordered", "H100 in a virtual machine, PCI tree flat, topology file not in address order"
+	p.Files = map[string]string{"etc/nccl.conf": "NCCL_TOPO_FILE=/etc/vendor/topo.xml", "etc/vendor/topo.xml": flatTopology(reorderedNICs...)}
+	return &p
 }
 
 // Each GPU has its own root port, two per socket (https://github.com/warpem/miss-alignment/issues/106). There is no
@@ -256,8 +268,8 @@ var mi300x = Platform{
 }
 
 // flatTopology returns an NCCL_TOPO_FILE that declares the switches which a hypervisor hides, each with a GPU and a
-// NIC. The format is that of NCCL's src/graph/xml.cc.
-func flatTopology() string {
+// NIC. nics holds the index of each GPU's. The format is that of NCCL's src/graph/xml.cc.
+func flatTopology(nics ...int) string {
 	var b strings.Builder
 	b.WriteString("<system version=\"1\">\n")
 	for i, gpu := range []string{"0001", "0002", "0003", "0008", "0009", "000a", "000b", "000c"} {
@@ -267,7 +279,7 @@ func flatTopology() string {
 		link := `link_speed="32.0 GT/s PCIe" link_width="16"`
 		fmt.Fprintf(&b, "    <pci busid=\"ffff:ff:%02x.0\" class=\"0x060400\" %s>\n"+
 			"      <pci busid=\"%s:00:00.0\" class=\"0x030200\" %s/>\n      <pci busid=\"010%d:00:00.0\" class=\"0x020700\" %s/>\n    </pci>\n",
-			i+1, link, gpu, link, i+1, link)
+			i+1, link, gpu, link, nics[i]+1, link)
 		if i%4 == 3 {
 			b.WriteString("  </cpu>\n")
 		}

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/record"
@@ -195,7 +196,7 @@ func (r *runner) describeGPUs(n *node.Node, addresses []string, direct bool) {
 		c.nvlinkGBps[fmt.Sprintf("GPU%d", n.GPUs[i].Index)] = topo.NVLinkBandwidth(n.GPUs[i])
 	}
 	r.gpuCounters = c
-	t := n.Topology()
+	t := n.TopologyWith(map[string]string{ncclenv.TopoFileName: r.spec.Variables()[ncclenv.TopoFileName]})
 	if !direct {
 		t.Bonds = nil // data goes through host memory, over PCIe
 	}

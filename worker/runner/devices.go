@@ -129,7 +129,8 @@ func runOnCPUs(list string, f func()) {
 // ib_write_bw with one device as server and client, it streams writes, by default over one queue pair. uses counts the ports
 // that each GPU has served.
 func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, uses []int, b launch.DevicesBody) []launch.DeviceTest {
-	near := topo.ReadDevice(r.root, cmp.Or(rail.HCA.DataDirect, rail.HCA.PCI))
+	tree := r.tree()
+	near := tree.Place(cmp.Or(rail.HCA.DataDirect, rail.HCA.PCI))
 	out := launch.DeviceTest{Test: launch.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: record.MemoryHost}
 	port := record.Device{Name: rail.HCA.Name, Port: rail.Port.Num, PCI: rail.HCA.PCI}
 	out.Devices = []record.Device{port}
@@ -162,7 +163,7 @@ func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, 
 	if !ok || len(gpus) == 0 {
 		return []launch.DeviceTest{host}
 	}
-	g := nearestGPU(gpus, uses, func(pci string) string { return topo.Distance(near, topo.ReadDevice(r.root, pci)) })
+	g := nearestGPU(gpus, uses, func(pci string) string { return topo.Distance(near, tree.Place(pci)) })
 	uses[g]++
 	mem := gpus[g]
 	if whyModelLacksGDR(mem) != "" {

@@ -59,14 +59,14 @@ type gpuTopology struct {
 
 // readTopology reads this node's topology.
 func (r *runner) readTopology() gpuTopology {
-	found := r.readGPUs()
-	n := gpuTopology{t: topo.Read("", r.root, found.all, found.whyIncomplete), env: r.env}
+	found, tree := r.readGPUs(), r.tree()
+	n := gpuTopology{t: topo.Read("", tree, found.all, found.whyIncomplete), env: r.env}
 	own := sliceutil.Map(r.gpus.own, func(g gpu.Info) int { return g.Ordinal })
 	n.gpus = len(slices.Compact(slices.Sorted(slices.Values(own))))
 	cpu, _ := fs.ReadFile(r.root, "proc/cpuinfo") // if unreadable, the rule for other vendors applies
 	n.amd = bytes.Contains(cpu, []byte("AuthenticAMD"))
 	for _, port := range slices.Concat(r.opened.get()...) {
-		topo.ShortenPaths(n.t, r.root, port.Rail.HCA.Name, port.Rail.HCA.DataDirect)
+		topo.ShortenPaths(n.t, tree, port.Rail.HCA.Name, port.Rail.HCA.DataDirect)
 	}
 	return n
 }

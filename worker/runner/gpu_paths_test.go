@@ -81,7 +81,7 @@ func TestUnknownNVLinks(t *testing.T) {
 		gpus      []record.GPU
 		want      bool
 	}{{"files", "", files, true}, {"files", "PXB", files, false}, {"NVML", "", told, false}, {"a link that may be up", "", unsaid, true}} {
-		n := gpuTopology{t: topo.Read("", root, c.gpus, ""), env: ncclenv.From(map[string]string{"NCCL_P2P_LEVEL": c.set}), gpus: 2}
+		n := gpuTopology{t: topo.Read("", topo.Tree{Root: root}, c.gpus, ""), env: ncclenv.From(map[string]string{"NCCL_P2P_LEVEL": c.set}), gpus: 2}
 		if n.t.Paths[0][1] != "SYS" {
 			t.Fatalf("the path is %s", n.t.Paths[0][1])
 		}
@@ -233,7 +233,7 @@ func TestDataDirectShortensPaths(t *testing.T) {
 		n := gpuTopology{t: twoGPUTopology("", "")}
 		n.t.NICs = append(n.t.NICs, record.NIC{Name: "mlx5_1"})
 		n.t.Paths = [][]string{{"X", "SYS", "SYS", "SYS"}, {"SYS", "X", "PXB", "PXB"}}
-		topo.ShortenPaths(n.t, root, c.nic.Name, c.nic.DataDirect)
+		topo.ShortenPaths(n.t, topo.Tree{Root: root}, c.nic.Name, c.nic.DataDirect)
 		expectPrinted(t, c.rule, c.want+" SYS", n.t.Paths[0][2], n.t.Paths[1][2], n.t.Paths[0][3], n.t.Paths[0][1])
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"busbw/reports/textfmt"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
-	"busbw/worker/topo"
 )
 
 // findLinkGPU gives the rank of a link test a CUDA device, which may be launch.NearestGPU. names are those of --rails.
@@ -37,7 +36,7 @@ func (r *runner) findLinkGPU(device int, names []string) launch.GPUs {
 // It returns 0 if there is no such port, which openRails then explains.
 func (r *runner) nearestGPU(all []gpu.Info, names []string) int {
 	s := r.env.IB
-	places := topo.PlacesOf(r.root, sliceutil.Map(all, func(g gpu.Info) string { return g.PCI }))
+	places := r.tree().PlacesOf(sliceutil.Map(all, func(g gpu.Info) string { return g.PCI }))
 	rails, _, hcas, err := r.readPorts(s)
 	if err != nil || len(rails) == 0 || len(places) == 0 {
 		return 0

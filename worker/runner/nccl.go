@@ -29,6 +29,7 @@ type ncclEngine struct {
 	key     string   // identifies the current communicators
 	hasLeft bool     // they are destroyed; their IDs cannot be used again
 	notes   []string // of takeOverConfFiles
+	masked  []string // likewise
 
 	trial      net.Listener // see listenLikeNCCL; may be nil
 	trialIface string
@@ -55,6 +56,9 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 	for i, g := range b.Groups {
 		if len(g) == 0 || !r.holds(g[0]) {
 			continue
+		}
+		if err := r.nccl.unsetMasked(); err != nil {
+			return nil, err
 		}
 		id, err := nccl.NewID()
 		if err != nil {
@@ -92,8 +96,8 @@ func (r *runner) loadNCCL() (err error) {
 	if r.nccl.library, err = nccl.Open(settings.LibraryFile(r.spec.NCCL[settings.LibraryName])); err != nil {
 		return err
 	}
-	jobFiles := settings.ConfFilePaths(r.spec.NCCL[ncclenv.ConfFileName], os.Getenv("HOME"))
-	r.nccl.notes = takeOverConfFiles(r.spec.NCCL, jobFiles, unavoidableConfFiles(r.nccl.library.Version))
+	jobFiles := ncclenv.ConfFiles(r.spec.NCCL[ncclenv.ConfFileName], os.Getenv("HOME"))
+	r.nccl.notes, r.nccl.masked = takeOverConfFiles(r.spec.NCCL, jobFiles, unavoidableConfFiles(r.nccl.library.Version))
 	return nil
 }
 
@@ -118,7 +122,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 		}
 		return "", nil
 	}
-	if err := r.leaveNCCL(); err != nil {
+	if err := cmp.Or(r.leaveNCCL(), r.nccl.unsetMasked()); err != nil {
 		return "", err
 	}
 	r.nccl.key, r.nccl.hasLeft = key, false

@@ -8,6 +8,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
+	"busbw/worker/nccl"
 )
 
 // NCCL reads its files at its first call that needs a variable, and never replaces a variable of its environment
@@ -29,23 +30,25 @@ const maxConfNotes = 16
 func unavoidableConfFiles(version int) []string {
 	if version < confFileVersion {
 		if u, err := user.Current(); err == nil {
-			return settings.ConfFilePaths("", u.HomeDir)
+			return ncclenv.ConfFiles("", u.HomeDir)
 		}
 	}
-	return []string{settings.SystemConfFile}
+	return []string{ncclenv.SystemConfFile}
 }
 
 // takeOverConfFiles keeps NCCL from reading back what the job has unset. variables are those of the spec, which already
-// hold the NCCL variables of jobFiles. The notes name what NCCL gets beyond them.
-func takeOverConfFiles(variables map[string]string, jobFiles, unavoidable []string) (notes []string) {
+// hold the NCCL variables of jobFiles. The notes name what NCCL gets beyond them. Only a variable that exists keeps a file's
+// value out, so those in masked are empty until unsetMasked.
+func takeOverConfFiles(variables map[string]string, jobFiles, unavoidable []string) (notes, masked []string) {
+	root := os.DirFS("/")
 	os.Setenv(ncclenv.ConfFileName, os.DevNull)
-	for _, s := range settings.ConfAssignments(unavoidable) {
+	for _, s := range ncclenv.ReadConfFiles(root, unavoidable) {
 		if value, isInSpec := variables[s.Name]; isInSpec && value == "" && !isSet(s.Name) {
-			os.Setenv(s.Name, "") // only a variable that exists keeps the file's value out
-			notes = append(notes, s.Name+" is empty instead of unset, because NCCL would take it from "+s.File)
+			os.Setenv(s.Name, "")
+			masked = append(masked, s.Name)
 		}
 	}
-	for _, s := range settings.ConfAssignments(slices.Concat(jobFiles, unavoidable)) {
+	for _, s := range ncclenv.ReadConfFiles(root, slices.Concat(jobFiles, unavoidable)) {
 		if _, isInSpec := variables[s.Name]; isInSpec || isSet(s.Name) || os.Setenv(s.Name, s.Value) != nil {
 			continue
 		}
@@ -55,7 +58,27 @@ func takeOverConfFiles(variables map[string]string, jobFiles, unavoidable []stri
 		}
 		notes = append(notes, s.File+" also sets "+shown)
 	}
-	return notes[:min(len(notes), maxConfNotes)]
+	return notes[:min(len(notes), maxConfNotes)], masked
+}
+
+// unsetMasked makes NCCL read its files, which it does once, and then unsets the masked variables. NCCL and its plugins
+// take an empty value for a name, as of a network. It must precede the first ID or communicator.
+//
+// Making an ID reads the files in every version, and logs no warning. The ID is never used.
+func (e *ncclEngine) unsetMasked() error {
+	if len(e.masked) == 0 {
+		return nil
+	}
+	if _, err := nccl.NewID(); err != nil {
+		return err
+	}
+	for _, name := range e.masked {
+		if os.Getenv(name) == "" { // giveInterface may have set one since
+			os.Unsetenv(name)
+		}
+	}
+	e.masked = nil
+	return nil
 }
 
 func isSet(variable string) bool {

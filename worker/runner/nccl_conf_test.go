@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/coordinator/settings"
+	"busbw/collectives/ncclenv"
 )
 
 func TestTakeOverConfFiles(t *testing.T) {
@@ -24,7 +24,7 @@ func TestTakeOverConfFiles(t *testing.T) {
 	}
 	t.Setenv("NCCL_DEBUG", "INFO")
 	t.Setenv("NCCL_PROTO", "Simple")
-	notes := takeOverConfFiles(map[string]string{"NCCL_ALGO": "", "NCCL_P2P_DISABLE": "", "NCCL_PROTO": "Simple"}, []string{own}, []string{site})
+	notes, masked := takeOverConfFiles(map[string]string{"NCCL_ALGO": "", "NCCL_P2P_DISABLE": "", "NCCL_PROTO": "Simple"}, []string{own}, []string{site})
 	got := map[string]string{}
 	for _, name := range names {
 		if value, set := os.LookupEnv(name); set {
@@ -33,13 +33,13 @@ func TestTakeOverConfFiles(t *testing.T) {
 	}
 	expectWhole(t, "environment", got, map[string]string{"NCCL_CONF_FILE": os.DevNull, "NCCL_PROTO": "Simple", "NCCL_DEBUG": "INFO",
 		"NCCL_P2P_DISABLE": "", "NCCL_IB_TC": "106", "MLX5_TEST": "hush"})
-	expectWhole(t, "notes", notes, []string{"NCCL_P2P_DISABLE is empty instead of unset, because NCCL would take it from " + site,
-		own + " also sets MLX5_TEST", site + " also sets NCCL_IB_TC=106"})
+	expectWhole(t, "masked", masked, []string{"NCCL_P2P_DISABLE"})
+	expectWhole(t, "notes", notes, []string{own + " also sets MLX5_TEST", site + " also sets NCCL_IB_TC=106"})
 }
 
 func TestOnlyOldVersionsInsistOnTheUsersFile(t *testing.T) {
-	expectWhole(t, "2.23", unavoidableConfFiles(22300), []string{settings.SystemConfFile})
-	if files := unavoidableConfFiles(22299); slices.Index(files, settings.SystemConfFile) != 1 {
+	expectWhole(t, "2.23", unavoidableConfFiles(22300), []string{ncclenv.SystemConfFile})
+	if files := unavoidableConfFiles(22299); slices.Index(files, ncclenv.SystemConfFile) != 1 {
 		t.Errorf("before 2.23: %q", files)
 	}
 }

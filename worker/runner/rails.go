@@ -32,12 +32,18 @@ func (r *runner) readPorts(s rdma.Settings) (rails []rdma.Rail, passed []string,
 	if !s.Disable {
 		rdma.LocateDataDirect(hcas, s)
 	}
+	hcas = r.tree().PlaceHCAs(hcas)
 	rails, passed = rdma.Rails(hcas, s)
 	return rails, passed, hcas, nil
 }
 
+// tree returns the PCI tree that NCCL sees in this job. The spec has the node's settings too.
+func (r *runner) tree() topo.Tree {
+	return topo.ReadTree(r.root, r.spec.Variables()[ncclenv.TopoFileName])
+}
+
 func (r *runner) dataPorts(hcas []rdma.HCA, s rdma.Settings) rdma.NodePorts {
-	return rdma.DataPorts(hcas, topo.GPUPlaces(r.root), s.HCA)
+	return rdma.DataPorts(hcas, r.tree().GPUPlaces(), s.HCA)
 }
 
 // openRails opens the RDMA ports of every rank: those that the user names, or else the nearest, at most maxPorts (0
@@ -230,7 +236,7 @@ func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []s
 	if len(names) > 0 {
 		assigned.bundles, err = rdma.NamedRails(rails, names, len(r.ranks))
 	} else {
-		assigned.bundles, assigned.available = rdma.AssignBundles(data, at[:r.distinctRanks()], topo.GPUPlaces(r.root), maxPorts)
+		assigned.bundles, assigned.available = rdma.AssignBundles(data, at[:r.distinctRanks()], r.tree().GPUPlaces(), maxPorts)
 		for i := range len(at) - r.distinctRanks() { // twins
 			assigned.bundles = append(assigned.bundles, assigned.bundles[i])
 			assigned.available = append(assigned.available, assigned.available[i])
@@ -244,7 +250,7 @@ func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []s
 			}
 		}
 	}
-	all := topo.GPUPlaces(r.root)
+	all := r.tree().GPUPlaces()
 	for i, bundle := range assigned.bundles {
 		assigned.bundles[i] = nil // ranks may share the slice
 		for _, rail := range bundle {
@@ -284,7 +290,7 @@ func (r *runner) gpuPlaces() []rdma.Place {
 		gpus, _ := topo.OwnGPUs(r.root) // an unreadable bus has none
 		addresses = sliceutil.Map(gpus, func(g record.GPU) string { return g.PCI })
 	}
-	return topo.PlacesOf(r.root, addresses)
+	return r.tree().PlacesOf(addresses)
 }
 
 // describeBundle describes a rank's ports as one rail. They carry equal shares, so the slowest sets the rate.

@@ -36,9 +36,9 @@ func hasDataDirect(root fs.FS) bool {
 
 // PairByDataDirect gives each GPU the NIC of its data-direct function. functions is a result of LocateDataDirect. The paths stay
 // those to the network functions, as in nvidia-smi.
-func PairByDataDirect(t *record.Topology, root fs.FS, functions map[string]string) {
+func PairByDataDirect(t *record.Topology, tree Tree, functions map[string]string) {
 	if len(functions) == 0 {
-		if hasDataDirect(root) {
+		if hasDataDirect(tree.Root) {
 			for i := range t.Use {
 				t.Use[i].Undecided = len(t.Use[i].NICs) > 1
 			}
@@ -49,7 +49,7 @@ func PairByDataDirect(t *record.Topology, root fs.FS, functions map[string]strin
 	direct.Paths = sliceutil.Map(t.Paths, slices.Clone)
 	for i, nic := range t.NICs {
 		t.NICs[i].DataDirect = functions[nic.Name]
-		ShortenPaths(direct, root, nic.Name, functions[nic.Name])
+		ShortenPaths(direct, tree, nic.Name, functions[nic.Name])
 	}
 	t.Use = assignNICs(direct)
 	for i := range t.Use {
@@ -60,15 +60,15 @@ func PairByDataDirect(t *record.Topology, root fs.FS, functions map[string]strin
 }
 
 // ShortenPaths shortens the paths from the GPUs to a NIC to those to its data-direct function, whose address may be "".
-func ShortenPaths(t record.Topology, root fs.FS, nic, function string) {
+func ShortenPaths(t record.Topology, tree Tree, nic, function string) {
 	k := slices.IndexFunc(t.NICs, func(x record.NIC) bool { return x.Name == nic })
 	if k < 0 || function == "" {
 		return
 	}
-	device := ReadDevice(root, function)
+	device := tree.Place(function)
 	for i, g := range t.GPUs {
 		known := &t.Paths[i][len(t.GPUs)+k]
-		if path := Distance(ReadDevice(root, g.PCI), device); Nearer(path, *known) {
+		if path := Distance(tree.Place(g.PCI), device); Nearer(path, *known) {
 			*known = path
 		}
 	}

@@ -5,46 +5,26 @@ import (
 	"io/fs"
 	"math"
 	"slices"
-	"strings"
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/judge"
 )
 
-// GPUPlaces returns the locations of all GPUs on the PCI bus, or nil if they are not known.
-func GPUPlaces(root fs.FS) []rdma.Place {
-	gpus, _ := GPUs(root) // an unreadable bus has none
-	addresses := sliceutil.Map(gpus, func(g record.GPU) string { return g.PCI })
-	return PlacesOf(root, addresses)
-}
-
-// PlacesOf returns the locations of PCI devices, or nil if one is unknown.
-func PlacesOf(root fs.FS, addresses []string) (out []rdma.Place) {
-	for _, a := range addresses {
-		g := ReadDevice(root, a)
-		if g.Path == nil {
-			return nil
-		}
-		out = append(out, rdma.Place{Path: strings.Join(g.Path, "/"), NUMA: g.NUMA})
-	}
-	return out
-}
-
 // DataPorts sorts the ports that this process has. list is the value of NCCL_IB_HCA. An invalid one filters nothing.
-func (m Machine) DataPorts(root fs.FS, list string) rdma.NodePorts {
+func (m Machine) DataPorts(tree Tree, list string) rdma.NodePorts {
 	parsed, _ := ncclenv.ParseHCAList(list) // the checks and every job report the error
-	return rdma.DataPorts(m.allHCAs, GPUPlaces(root), parsed)
+	return rdma.DataPorts(tree.PlaceHCAs(m.allHCAs), tree.GPUPlaces(), parsed)
 }
 
 // SetRoles records what each RDMA device of t is used for, and pairs the GPUs with the data NICs. The rate of a data NIC becomes
 // that of its data ports.
-func SetRoles(t *record.Topology, root fs.FS, list string) {
+func SetRoles(t *record.Topology, tree Tree, list string) {
+	root := tree.Root
 	m := ReadMachine(root, t.GPUs, rdma.Devices)
-	ports, guest := m.DataPorts(root, list), IsGuest(root)
+	ports, guest := m.DataPorts(tree, list), IsGuest(root)
 	for i := range t.NICs {
 		n := &t.NICs[i]
 		at := slices.IndexFunc(m.HCAs, func(h rdma.HCA) bool { return h.Name == n.Name })

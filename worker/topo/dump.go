@@ -132,7 +132,7 @@ func (h *dumpHost) addPCI(e *element, parent Device) {
 		return
 	}
 	if parent.Address != "" {
-		d.Path = append(d.Path, "port of "+d.Address) // the XML omits a switch's downstream ports, which Distance counts
+		d.Path = append(d.Path, downstreamPort(d.Address))
 	}
 	d.Path = append(d.Path, d.Address)
 	h.links[d.Address] = parseLink(e.attr("link_speed"), e.attr("link_width"))

@@ -129,7 +129,7 @@ func TestText(t *testing.T) {
 	setLinksDown(gpus, 3, 17)
 	gpus[0].Name = "evil\x1b[2J\u202ename"
 	var b strings.Builder
-	if err := WriteText(&b, Read("a", m, gpus, "")); err != nil {
+	if err := WriteText(&b, Read("a", Tree{Root: m}, gpus, "")); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{

@@ -22,21 +22,21 @@ import (
 )
 
 // Read builds the topology of a machine from its files and its GPUs.
-func Read(name string, root fs.FS, gpus []record.GPU, noGPUs string) record.Topology {
+func Read(name string, tree Tree, gpus []record.GPU, noGPUs string) record.Topology {
+	root := tree.Root
 	resolveLinkEnds(gpus)
 	t := record.Topology{Node: name, GPUs: gpus, NoGPUs: noGPUs}
 	if gpus == nil && noGPUs == "" {
 		t.GPUs = []record.GPU{} // known to have none
 	}
-	devices := sliceutil.Map(gpus, func(g record.GPU) Device { return ReadDevice(root, g.PCI) })
+	devices := sliceutil.Map(gpus, func(g record.GPU) Device { return tree.Place(g.PCI) })
 	m := ReadMachine(root, gpus, rdma.Devices)
 	t.Hidden = m.Hidden
 	t.NICs, t.Virtual, t.NoNICs = readNICs(root, m)
 	for i, n := range t.NICs {
-		devices = append(devices, ReadDevice(root, n.PCI))
+		devices = append(devices, tree.Place(n.PCI))
 		setLink(&t.NICs[i], ReadDevice(root, PhysicalFunction(root, n.PCI)).Now)
 	}
-	applyDeclared(root, devices)
 	t.Bonds = findBonds(gpus)
 	t.Paths = buildMatrix(devices, t.Bonds)
 	t.Shared = findSharedBridges(devices, deviceNames(t), func(bridge string) Link { return ReadDevice(root, bridge).Now })

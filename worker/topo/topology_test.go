@@ -13,7 +13,7 @@ import (
 
 func TestHGX(t *testing.T) {
 	m, gpus := hgx()
-	top := Read("a", m, gpus, "")
+	top := Read("a", Tree{Root: m}, gpus, "")
 	if len(top.NICs) != 8 || top.NICs[3].Name != "mlx5_3" || top.NICs[3].Gbps == nil || *top.NICs[3].Gbps != 400 || top.NICs[3].CPUs != "0-47" {
 		t.Fatalf("adapters %+v", top.NICs)
 	}
@@ -180,7 +180,7 @@ func TestAnomalies(t *testing.T) {
 	} {
 		m, gpus := hgx()
 		m, gpus = tc.change(m, gpus)
-		top := Read("a", m, gpus, "")
+		top := Read("a", Tree{Root: m}, gpus, "")
 		all := strings.Join(top.Odd, "\n")
 		if len(tc.want) == 0 && len(top.Odd) > 0 {
 			t.Errorf("%s: %q is reported as an anomaly", tc.name, top.Odd)
@@ -213,7 +213,7 @@ func TestDirectLinks(t *testing.T) {
 			k.RemoteKind, k.RemotePCI, k.Version = "gpu", gpus[(i+1+2*(l/2))%4].PCI, 3
 		}
 	}
-	top := Read("a", m, gpus, "")
+	top := Read("a", Tree{Root: m}, gpus, "")
 	if got := strings.Join(top.Paths[0][:4], " "); got != "X NV2 NODE NV2" {
 		t.Error(got)
 	}
@@ -243,7 +243,7 @@ func TestVirtualFunctions(t *testing.T) {
 		t.Errorf("%d GPUs with a share of one, %v", len(all), err)
 	}
 	m.put("sys/devices/pci0000:10/0000:10:01.0/0000:11:00.0/0000:12:00.0/0000:13:00.0/local_cpulist", strings.Repeat("0,", 1<<20))
-	top := Read("a", m, gpus, "")
+	top := Read("a", Tree{Root: m}, gpus, "")
 	if len(top.NICs) != 8 || top.Virtual != 16 || len(top.Odd) != 0 {
 		t.Errorf("%d adapters, %d virtual functions, odd %q", len(top.NICs), top.Virtual, top.Odd)
 	}
@@ -262,7 +262,7 @@ func TestNICsAreAssignedInTurn(t *testing.T) {
 	}
 	m.hca("mlx5_10", up+"0000:17:08.0/0000:30:00.0", "0")
 	m.hca("mlx5_9", up+"0000:17:09.0/0000:31:00.0", "0")
-	top := Read("a", m, gpus, "")
+	top := Read("a", Tree{Root: m}, gpus, "")
 	var got []string
 	for i := range gpus {
 		_, nics := assignedTo(top, i)
@@ -275,7 +275,7 @@ func TestNICsAreAssignedInTurn(t *testing.T) {
 		t.Errorf("shared %+v", top.Shared)
 	}
 	m.put("sys/devices/"+up+"0000:17:09.0/0000:31:00.0/infiniband/mlx5_9/ports/1/state", "1: DOWN")
-	if _, nics := assignedTo(Read("a", m, gpus, ""), 0); len(nics) != 1 || nics[0].Name != "mlx5_10" {
+	if _, nics := assignedTo(Read("a", Tree{Root: m}, gpus, ""), 0); len(nics) != 1 || nics[0].Name != "mlx5_10" {
 		t.Errorf("an adapter that is down is used: %+v", nics)
 	}
 }
@@ -325,7 +325,7 @@ func TestAMD(t *testing.T) {
 		g.UUID != "abc1" || *g.MemoryBytes != 206141652992 || len(g.XGMI) != 3 || *g.XGMI[0].GBps != 64 {
 		t.Errorf("%+v", g)
 	}
-	top := Read("a", m, gpus, "")
+	top := Read("a", Tree{Root: m}, gpus, "")
 	if name, gbps, _, ok := PeerBandwidth(top, []int{0, 1, 2, 3}); !ok || name != "XGMI" || gbps != 192 {
 		t.Errorf("%s %g %v", name, gbps, ok)
 	}
@@ -340,7 +340,7 @@ func TestAcross(t *testing.T) {
 		if change != nil {
 			m, gpus = change(m, gpus)
 		}
-		return Read(name, m, gpus, "")
+		return Read(name, Tree{Root: m}, gpus, "")
 	}
 	a, b, c := make("a", nil), make("b", nil), make("c", nil)
 	if got := CompareNodes([]record.Topology{a, b, c}); len(got) != 0 {
@@ -358,7 +358,7 @@ func TestAcross(t *testing.T) {
 	if got := CompareNodes([]record.Topology{a, weak}); len(got) != 1 || !strings.Contains(got[0], "no majority") || !strings.Contains(got[0], "17 on d") {
 		t.Errorf("two nodes that differ: %q", got)
 	}
-	blind := Read("e", fstest.MapFS{}, nil, "no driver")
+	blind := Read("e", Tree{Root: fstest.MapFS{}}, nil, "no driver")
 	if got := CompareNodes([]record.Topology{a, b, blind}); len(got) != 1 || strings.Contains(got[0], "GPU0") {
 		t.Errorf("a node that knows nothing of its GPUs: %q", got)
 	}
@@ -367,27 +367,27 @@ func TestAcross(t *testing.T) {
 func TestPeer(t *testing.T) {
 	m, gpus := hgx()
 	all := []int{0, 1, 2, 3, 4, 5, 6, 7}
-	if name, gbps, how, ok := PeerBandwidth(Read("a", m, gpus, ""), all); !ok || name != "NVLink" || gbps != 450 {
+	if name, gbps, how, ok := PeerBandwidth(Read("a", Tree{Root: m}, gpus, ""), all); !ok || name != "NVLink" || gbps != 450 {
 		t.Errorf("%s %g (%s) %v", name, gbps, how, ok)
 	}
 	setLinksDown(gpus, 3, 0, 1)
-	if _, gbps, how, _ := PeerBandwidth(Read("a", m, gpus, ""), all); gbps != 400 || !strings.Contains(how, "GPU3") {
+	if _, gbps, how, _ := PeerBandwidth(Read("a", Tree{Root: m}, gpus, ""), all); gbps != 400 || !strings.Contains(how, "GPU3") {
 		t.Errorf("a GPU with 16 links: %g (%s)", gbps, how)
 	}
-	if _, gbps, _, _ := PeerBandwidth(Read("a", m, gpus, ""), []int{0, 1}); gbps != 450 {
+	if _, gbps, _, _ := PeerBandwidth(Read("a", Tree{Root: m}, gpus, ""), []int{0, 1}); gbps != 450 {
 		t.Errorf("without that GPU: %g", gbps)
 	}
 	for i := range gpus {
 		gpus[i].NVLinks = nil
 	}
-	if name, gbps, how, ok := PeerBandwidth(Read("a", m, gpus, ""), all); !ok || name != "PCIe" || gbps < 55 || gbps > 57 || !strings.Contains(how, "Gen5 x16") { // the line rate is 63.0 GB/s
+	if name, gbps, how, ok := PeerBandwidth(Read("a", Tree{Root: m}, gpus, ""), all); !ok || name != "PCIe" || gbps < 55 || gbps > 57 || !strings.Contains(how, "Gen5 x16") { // the line rate is 63.0 GB/s
 		t.Errorf("%s %g (%s) %v", name, gbps, how, ok)
 	}
 	gpus[5].PCIeGenMax = nil
-	if _, _, _, ok := PeerBandwidth(Read("a", m, gpus, ""), all); ok {
+	if _, _, _, ok := PeerBandwidth(Read("a", Tree{Root: m}, gpus, ""), all); ok {
 		t.Error("a GPU whose link is not known has a limit")
 	}
-	if _, _, _, ok := PeerBandwidth(Read("a", m, gpus, ""), all[:1]); ok {
+	if _, _, _, ok := PeerBandwidth(Read("a", Tree{Root: m}, gpus, ""), all[:1]); ok {
 		t.Error("one GPU has a limit")
 	}
 }

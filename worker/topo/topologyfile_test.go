@@ -2,7 +2,6 @@ package topo
 
 import (
 	"fmt"
-	"io/fs"
 	"testing"
 	"testing/fstest"
 
@@ -24,11 +23,31 @@ func TestVirtualMachine(t *testing.T) {
 			PCI: a, NVLinks: []record.NVLink{{Up: &up, Version: 4, RemotePCI: "ffffffff:ff:1f.7"}}})
 	}
 	m.MapFS["opt/topo.xml"] = &fstest.MapFile{Data: []byte(text + "</cpu></system>")}
-	for _, c := range []struct{ conf, near, far string }{{"", NODE, NODE}, {"NCCL_TOPO_FILE=/opt/topo.xml", PIX, PHB}, {"NCCL_TOPO_FILE=/opt/none.xml", NODE, NODE}} {
-		m.put("etc/nccl.conf", c.conf)
-		top := Read("", fs.FS(m), gpus, "")
+	for _, c := range []struct{ file, near, far string }{{"", NODE, NODE}, {"/opt/topo.xml", PIX, PHB}, {"/opt/none.xml", NODE, NODE}} {
+		top := Read("", ReadTree(m, c.file), gpus, "")
 		if top.Paths[0][1] != "NV1" || top.Paths[0][2] != c.near || top.Paths[0][3] != c.far {
-			t.Errorf("%s: %v, want NV1 to the other GPU, %s and %s to the adapters", c.conf, top.Paths[0], c.near, c.far)
+			t.Errorf("%s: %v, want NV1 to the other GPU, %s and %s to the adapters", c.file, top.Paths[0], c.near, c.far)
+		}
+	}
+}
+
+func TestPlacesOfAFile(t *testing.T) {
+	m := fakeFS{fstest.MapFS{}}
+	flat := func(domain string) string { return m.device("pci"+domain+":00/"+domain+":00:00.0", gpuFacts("0")) }
+	gpu, nic, deep, far := flat("0001"), flat("0002"), flat("0003"), flat("0004")
+	second := m.device("pci0002:00/0002:00:00.1", gpuFacts("0"))
+	const upstream = "pci0000:10/0000:10:01.0/0000:11:00.0"
+	listed := m.device(upstream+"/0000:12:00.0/0000:13:00.0", gpuFacts("0"))
+	unlisted := m.device(upstream+"/0000:12:01.0/0000:14:00.0", gpuFacts("0"))
+	m.put("topo.xml", fmt.Sprintf(`<system><cpu numaid="0"><pci busid="ffff:ff:01.0"><pci busid="%s"/><pci busid="%s"/>
+		<pci busid="ffff:ff:02.0"><pci busid="%s"/></pci></pci><pci busid="0000:11:00.0"><pci busid="%s"/></pci></cpu>
+		<cpu numaid="1"><pci busid="%s"/></cpu></system>`, gpu, nic, deep, listed, far))
+	tree := ReadTree(m, "/topo.xml")
+	for _, c := range []struct{ a, b, want string }{
+		{gpu, nic, PIX}, {gpu, second, PIX}, {gpu, deep, PXB}, {gpu, listed, PHB}, {gpu, far, SYS}, {listed, unlisted, PIX},
+	} {
+		if got := Distance(tree.Place(c.a), tree.Place(c.b)); got != c.want {
+			t.Errorf("%s to %s: %s, expected %s", c.a, c.b, got, c.want)
 		}
 	}
 }
@@ -36,7 +55,7 @@ func TestVirtualMachine(t *testing.T) {
 func FuzzDeclared(f *testing.F) {
 	f.Add([]byte(`<system><cpu numaid="0"><pci busid="0000:19:00.0"/></cpu></system>`))
 	f.Fuzz(func(t *testing.T, text []byte) {
-		for a, chain := range ReadTopologyFile(fstest.MapFS{virtualTopology: {Data: text}}) {
+		for a, chain := range ReadTree(fstest.MapFS{DefaultTopologyFile[1:]: {Data: text}}, "").Declared {
 			if !addressPattern.MatchString(a) || len(chain) == 0 || chain[len(chain)-1] != a || len(chain) > maxDepth+1 {
 				t.Fatalf("%s: %q", a, chain)
 			}

@@ -131,8 +131,8 @@ func TestTopologyHasTheLinksToTheCPUAsBuilt(t *testing.T) {
 		up := m.add(m.add("devices/pci0000:00", "0000:00:01.0", "8"), "0000:01:00.0", "16")
 		m.addNIC(m.add(up, "0000:02:00.0", "16"), "0000:03:00.0", "a", "1")
 		m.addNIC(m.add(up, "0000:02:01.0", "16"), "0000:04:00.0", "b", "2")
-		got := Read("n", fstest.MapFS(m), nil, "")
-		SetRoles(&got, fstest.MapFS(m), "")
+		got := Read("n", Tree{Root: fstest.MapFS(m)}, nil, "")
+		SetRoles(&got, Tree{Root: fstest.MapFS(m)}, "")
 		if len(got.NICs) != 2 || len(got.Shared) != 1 {
 			t.Fatalf("%s: NICs %+v, shared ports %+v", cpuFlags, got.NICs, got.Shared)
 		}
@@ -155,9 +155,9 @@ func TestGPUGetsTheNICOfItsDataDirectFunction(t *testing.T) {
 		m.add(m.add(up, "0000:"+n+"1:00.0", "16"), gpus[len(gpus)-1].PCI, "16")
 		m.add(m.add(up, "0000:"+n+"1:01.0", "16"), "0000:"+n+"3:00.0", "16")
 	}
-	got := Read("n", fstest.MapFS(m), gpus, "")
+	got := Read("n", Tree{Root: fstest.MapFS(m)}, gpus, "")
 	distance := got.Use[0].Path
-	PairByDataDirect(&got, fstest.MapFS(m), map[string]string{"a": "0000:43:00.0", "b": "0000:33:00.0"})
+	PairByDataDirect(&got, Tree{Root: fstest.MapFS(m)}, map[string]string{"a": "0000:43:00.0", "b": "0000:33:00.0"})
 	for gpu, nic := range []int{1, 0} {
 		if u := got.Use[gpu]; !slices.Equal(u.NICs, []int{nic}) || u.Path != distance {
 			t.Errorf("GPU %d has %+v, expected only NIC %d by %s", gpu, u, nic, distance)

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -78,4 +79,43 @@ func TestSweepUnsetsAVariableOfAFile(t *testing.T) {
 			}
 		}
 	}
+}
+
+// After the file has changed, neither a run nor a sweep goes on, and compare names the change.
+func TestAChangedFileIsAnotherSetting(t *testing.T) {
+	if testing.Short() {
+		t.Skip("many launches")
+	}
+	t.Parallel()
+	if !onNCCL(t, "FAKENCCL_VERSION=23004") {
+		return
+	}
+	const flags = " --engine nccl --local 1x2 --op all_reduce --scope global --sizes 1K -n 2 -w 1"
+	home := t.TempDir()
+	expect := func(want int, algorithm, line string) string {
+		t.Helper()
+		clitest.WriteFile(t, filepath.Join(home, ".nccl.conf"), "NCCL_ALGO="+algorithm)
+		cmd, out, errs := clitest.Command(t, strings.Fields(line)...)
+		cmd.Dir, cmd.Env = home, append(cmd.Env, "HOME="+home)
+		if got := clitest.ExitCode(cmd.Run()); got != want {
+			t.Errorf("%s with %s: exit %d, expected %d\n%s%s", line, algorithm, got, want, out, errs)
+		}
+		return out.String()
+	}
+	expect(0, "Tree", "run --output tree.jsonl"+flags)
+	expect(0, "Ring", "run --output ring.jsonl"+flags)
+	if out := expect(0, "", "compare tree.jsonl ring.jsonl"); !strings.Contains(out, "NCCL_ALGO: Tree → Ring") {
+		t.Error(out)
+	}
+	expect(exitUsage, "Ring", "run --launches 2 --resume tree.jsonl"+flags)
+	expect(exitUsage, "Ring", "run --repeat 1s --resume tree.jsonl"+flags)
+	expect(0, "Tree", "run --launches 2 --resume tree.jsonl"+flags)
+
+	expect(0, "Tree", "sweep --aa 0 --launches 2 --output s --env NCCL_PROTO=LL"+flags)
+	files, _ := filepath.Glob(filepath.Join(home, "s", "*LL*.jsonl*"))
+	if len(files) != 1 || os.Truncate(files[0], 0) != nil { // as if it had ended before this variant
+		t.Fatalf("the files of the variant: %q", files)
+	}
+	expect(exitUsage, "Ring", "sweep --local 1x2 --resume s")
+	expect(0, "Tree", "sweep --local 1x2 --resume s")
 }
