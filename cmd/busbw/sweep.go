@@ -53,11 +53,11 @@ called faster if the difference is significant after correcting for all tests, a
 If --env crosses NCCL_ALGO or NCCL_PROTO with other variables, those are also tried alone.
 
 The effective settings are read back from the ranks. A variant without effect is reported as such
-and cannot win. Any NCCL_*, FI_*, OFI_NCCL_* or UCX_* variable can be swept, plugins included, and so
-can the library itself, buffer registration and CUDA graphs. Each launch starts new processes.
+and cannot win. Any NCCL_*, FI_*, OFI_NCCL_* or UCX_* variable can be swept, plugins included, and
+so can the library itself, buffer registration and CUDA graphs. Each launch starts new processes.
 
-A sweep measures NCCL if the nodes have it and a GPU for each rank. Otherwise it says so, and measures
-busbw's native engine; for the variables of that engine, see busbw help nccl-variables.
+A sweep measures NCCL if the nodes have it and a GPU for each rank. Otherwise it says so, and
+measures busbw's native engine; for that engine's variables, see busbw help nccl-variables.
 
 Results are stored in a directory, one file per variant, which busbw compare and busbw report read.
 Continue an interrupted sweep with --resume.
