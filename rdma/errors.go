@@ -51,7 +51,7 @@ func (c *Completion) Error() string {
 		s += ": " + means
 	}
 	if c.GPU {
-		s += "; " + completion.InGPUMemory(c.Status)
+		s += "; " + completion.Advise(c.Status, completion.GPU)
 	}
 	return s
 }

@@ -52,7 +52,7 @@ func TestImportReportsAgreeWithExitStatus(t *testing.T) {
 		"wrong data":      {logHeader + logRow + "# Out of bounds values : 2 FAILED\n", "FAIL", "wrong data"},
 		"below a minimum": {logHeader + logRow + "# Out of bounds values : 0 OK\n# Avg bus bandwidth : 10 FAILED\n", "FAIL", "less than 0.9"},
 		"only a warning":  {logPrefix + "NCCL WARN something new\n", "WARN", "something new"},
-		"slow setting":    {logPrefix + "NCCL INFO NCCL_P2P_LEVEL set by environment to LOC\n" + logPassed, "WARN", "NVLink is not used"},
+		"slow setting":    {logPrefix + "NCCL INFO NCCL_IB_DISABLE set by environment to 1\n" + logPassed, "WARN", "RDMA is not used"},
 	} {
 		failed := c.verdict == "FAIL"
 		for format, agrees := range map[string]func(string) bool{

@@ -23,7 +23,7 @@ func TestAnUnknownFailureLeadsToTheSelftestOfItsNode(t *testing.T) {
 		"of the launcher":   {header + killed, "busbw selftest # on n1", false},
 		"a crash":           {header + "[n1:108] Signal: Segmentation fault (11)\n", "busbw selftest # on n1", false},
 		"a timeout":         {header + "n1: Test timeout (60s) common.cu:1\n", "busbw selftest # on n1", false},
-		"a time limit":      {header + "slurmstepd: error: *** JOB 1 ON n0 CANCELLED AT 1 DUE TO TIME LIMIT ***\n", "enough time", false},
+		"a time limit":      {header + "slurmstepd: error: *** JOB 1 ON n0 CANCELLED AT 1 DUE TO TIME LIMIT ***\n", "the network", false},
 		"without a node":    {header + "MPI_ABORT was invoked\n", "busbw selftest # on the nodes", false},
 		"after wrong data":  {warning + strings.Replace(whole, ": 0 OK", ": 2 FAILED", 1) + killed, "NCCL_PROTO=^LL128", true},
 		"of a training job": {warning + "ncclSystemError: System call failed\n", "busbw selftest # on n1", false},

@@ -170,7 +170,7 @@ func expectOfNode(results []record.Result, largest *record.Result, p *profile.Pr
 	mayHavePeerAccess := largest.OnNCCL() && !hardware.GPUOf(largest.GPUModelName()).Has(hardware.NoGPUDirect)
 	if name := profile.WithLimitFor(results); name != "" {
 		e.text, e.next = "profile "+name+" has a limit, if the node is of that type", importAgain(files, "--profile", name)
-	} else if ncclpath.Of(largest.Effective).SharedMemory && mayHavePeerAccess && !choosesPeerAccess(largest) {
+	} else if ncclpath.Of(largest.Effective).SharedMemory && mayHavePeerAccess && !triedPeerAccess(results, largest) {
 		e.next = fmt.Sprintf("try peer access on that node: busbw sweep -g %d%s", largest.TotalRanks(), PeerSweepFlags)
 	}
 	return e

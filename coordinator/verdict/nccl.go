@@ -42,7 +42,7 @@ func addNCCL(c *conclusion.Conclusion, results []record.Result, ends imports.End
 	if f := storedCause(onNCCL, c.Found); f != nil {
 		finding = textfmt.SanitizeText(f.Subject + ": " + f.Got)
 		c.Propose(conclusion.StepSlowPath, f.Remedy)
-	} else if slices.ContainsFunc(onNCCL, leavesPeerAccessUnused) {
+	} else if slices.ContainsFunc(onNCCL, leavesPeerAccessUnused) && !triedPeerAccess(results, last) {
 		finding = "NCCL used host memory, although the driver offers peer access between all GPUs"
 		c.Propose(conclusion.StepPeerAccess, "busbw sweep"+PeerSweepFlags)
 	} else {
@@ -106,6 +106,13 @@ func storedCause(results []*record.Result, missed bool) *record.Finding {
 // choosesPeerAccess reports whether a setting has decided where NCCL uses peer access.
 func choosesPeerAccess(r *record.Result) bool {
 	return nccllog.ForbidsP2P(r.Setting) || r.Setting(record.P2PLevelName) != ""
+}
+
+// triedPeerAccess reports whether any result on the hosts of r has such a setting.
+func triedPeerAccess(results []record.Result, r *record.Result) bool {
+	return slices.ContainsFunc(sliceutil.Pointers(results), func(o *record.Result) bool {
+		return slices.Equal(o.Hosts, r.Hosts) && choosesPeerAccess(o)
+	})
 }
 
 func leavesPeerAccessUnused(r *record.Result) bool {

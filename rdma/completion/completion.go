@@ -1,5 +1,7 @@
 package completion
 
+import "strings"
+
 // statuses lists the values of enum ibv_wc_status (rdma-core's verbs.h) with their usual causes.
 var statuses = [...]struct{ name, means string }{
 	{"success", ""},
@@ -38,21 +40,54 @@ func Describe(status int) (name, means string) {
 	return statuses[status].name, statuses[status].means
 }
 
-// Statuses that say nothing about the memory of a transfer.
+// The statuses that the rules below distinguish.
 const (
 	flushed          = 5
 	retryExceeded    = 12
 	rnrRetryExceeded = 13
+	deviceFailed     = 19
 )
 
-// InGPUMemory returns what to add to the cause of a status if the transfer was in GPU memory. There, protection and
-// access errors also occur with valid keys, on machines whose host memory works (linux-rdma/perftest#289).
-func InGPUMemory(status int) string {
-	const where = "the transfer was in GPU memory (GPUDirect RDMA)"
-	if status == flushed || status == retryExceeded || status == rnrRetryExceeded {
-		return where + ": busbw selftest tries host and GPU memory separately, busbw check examines the ports, " +
-			"and NCCL_NET_GDR_LEVEL=LOC avoids GPUDirect"
+// IsLocal reports whether a status is an error of this side, which says nothing about the peer.
+func IsLocal(status int) bool {
+	name, _ := Describe(status)
+	return strings.HasPrefix(name, "local ") || status == deviceFailed
+}
+
+// Memory is where the buffers of a transfer were.
+type Memory int
+
+// The kinds of memory.
+const (
+	Host Memory = iota
+	GPU
+	MaybeGPU
+)
+
+// Advise returns what to add to the cause of a status because of the memory, or "". In GPU memory, protection and access
+// errors also occur with valid keys, on machines whose host memory works (linux-rdma/perftest#289).
+func Advise(status int, memory Memory) string {
+	const avoid = "; NCCL_NET_GDR_LEVEL=LOC avoids GPUDirect"
+	where := "the transfer was in GPU memory (GPUDirect RDMA)"
+	switch {
+	case memory == Host, memory == MaybeGPU && !IsOfMemory(status):
+		return ""
+	case !IsOfMemory(status):
+		return where + ": busbw selftest tries host and GPU memory separately, and busbw check examines the ports" + avoid
+	case memory == MaybeGPU:
+		where = "the transfer may have been in GPU memory (GPUDirect RDMA)"
 	}
 	return where + ", where ACS, an IOMMU or the GPU's driver can also cause this: busbw selftest finds the layer that fails, " +
-		"busbw check looks for the cause, and NCCL_NET_GDR_LEVEL=LOC avoids GPUDirect"
+		"and busbw check looks for the cause" + avoid
+}
+
+// IsOfMemory reports whether the memory of a transfer can cause a status.
+func IsOfMemory(status int) bool {
+	return status != flushed && status != retryExceeded && status != rnrRetryExceeded
+}
+
+// Explain returns the usual cause of a status and the advice for its memory. Either may be missing.
+func Explain(status int, memory Memory) string {
+	_, means := Describe(status)
+	return strings.Trim(means+"; "+Advise(status, memory), "; ")
 }

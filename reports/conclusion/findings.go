@@ -76,15 +76,20 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 		return c
 	}
 	groups := slices.DeleteFunc(GroupFindings(fs), func(g FindingGroup) bool { return g.Verdict != c.Verdict })
-	first := groups[0]
-	if c.Verdict == record.Warn {
-		first = mostTelling(groups, fs)
+	first := record.FirstCause(sliceutil.Map(groups, func(g FindingGroup) *record.Finding { return g.Finding }))
+	if c.Verdict == record.Warn && first.Rank == record.KnownCause {
+		first = mostTelling(groups, fs).Finding
 	}
-	c.Behind = describeFinding(first.Finding)
+	c.Behind = describeFinding(first)
 	if len(groups) > 1 {
 		c.Behind += fmt.Sprintf("; and %d more", len(groups)-1)
 	}
-	c.Propose(StepAdvice, firstStep(textfmt.Printable(first.Remedy)))
+	warnings := sliceutil.Filter(sliceutil.Pointers(fs), func(f *record.Finding) bool { return f.Verdict == record.Warn })
+	cause := record.FirstCause(append([]*record.Finding{first}, warnings...))
+	if cause != first {
+		c.Behind += "; " + describeFinding(cause)
+	}
+	c.Propose(StepAdvice, firstStep(textfmt.Printable(cause.Remedy)))
 	return c
 }
 

@@ -41,7 +41,7 @@ const (
 	StepResume        // a second try can measure what is missing
 	StepSelftest      // a test hung within a node
 	StepWithoutP2P    // a test may have hung in peer access
-	StepUnknownCause  // a log's job failed, and does not say why
+	StepUnknownCause  // a guess: a log's job failed, and does not say why
 	StepWrongLayer    // a selftest of several nodes finds where data goes wrong
 	StepWrongData     // any other way to find that
 	StepWithRings     // data goes wrong on NCCL between nodes, also without LL128

@@ -8,6 +8,7 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
@@ -74,18 +75,25 @@ func StepAfterWrongData(results []record.Result, wrongRuns ...string) (kind Step
 func stepOnNCCL(wrong, right [][]*record.Result) Step {
 	all := slices.Concat(wrong...)
 	untried := sliceutil.Filter(precautions(), func(p precaution) bool { return !slices.ContainsFunc(all, p.isTaken) })
-	// An unknown version differs from a known one only after the last precaution, when the step has asked for another.
-	versioned := sliceutil.Filter(all, func(r *record.Result) bool {
-		return ncclVersionOf(r) != "" || len(untried) == 0 && (asksForRings(r) || choseRings(r))
-	})
-	versions := sliceutil.Distinct(sliceutil.Map(versioned, ncclVersionOf))
+	var setups []ncclpath.Setup
+	var versions []string
+	for _, run := range wrong {
+		s := ncclpath.SetupOf(run[0])
+		// An unknown version differs from a known one only after the last precaution, when the step has asked for another.
+		if s[ncclpath.Library] == "" && len(untried) == 0 && (asksForRings(run[0]) || choseRings(run[0])) {
+			s[ncclpath.Library] = "unknown"
+		}
+		if setups = append(setups, s); s[ncclpath.Library] != "" {
+			versions = textfmt.AppendUnique(versions, s[ncclpath.Library])
+		}
+	}
 	var cure string
 	isIntermittent := false
 	for _, run := range right {
 		for _, failed := range wrong {
 			if repeats := repeatsIn(run, failed); repeats != nil {
-				remedy := cureIn(repeats, untried, versions)
-				cure, isIntermittent = cmp.Or(cure, remedy), isIntermittent || remedy == ""
+				remedy := cureIn(repeats, untried, setups)
+				cure, isIntermittent = min(cmp.Or(cure, remedy), cmp.Or(remedy, cure)), isIntermittent || remedy == ""
 			}
 		}
 	}
@@ -157,8 +165,9 @@ func repeatsIn(run, failed []*record.Result) (repeats []*record.Result) {
 	return repeats
 }
 
-// cureIn names all precautions of repeats, and their version of NCCL if it is not among versions. It returns "" unless one of these is new.
-func cureIn(repeats []*record.Result, untried []precaution, versions []string) string {
+// cureIn names all precautions of repeats, and whatever else sets them apart from all wrong runs.
+// It returns "" unless one of these is new.
+func cureIn(repeats []*record.Result, untried []precaution, wrong []ncclpath.Setup) string {
 	var parts []string
 	isNew := false
 	for _, p := range precautions() {
@@ -167,17 +176,21 @@ func cureIn(repeats []*record.Result, untried []precaution, versions []string) s
 			parts, isNew = append(parts, p.setting), isNew || isFirstTry
 		}
 	}
-	if version := ncclVersionOf(repeats[0]); version != "" && len(versions) > 0 && !slices.Contains(versions, version) {
-		parts, isNew = append(parts, "NCCL "+textfmt.SanitizeCell(version)), true
+	right := ncclpath.SetupOf(repeats[0])
+	differing := slices.Concat(sliceutil.Map(wrong, right.Differences)...)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(differing))) {
+		isNamed := slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, name+"=") })
+		isShared := func(s ncclpath.Setup) bool {
+			return (s[name] != "" || ncclpath.IsVariable(name)) && !slices.Contains(right.Differences(s), name)
+		}
+		if !isNamed && !slices.ContainsFunc(wrong, isShared) {
+			parts, isNew = append(parts, right.Describe(name)), true
+		}
 	}
 	if !isNew {
 		return ""
 	}
 	return strings.Join(parts, " and ")
-}
-
-func ncclVersionOf(r *record.Result) string {
-	return cmp.Or(r.Effective[record.NCCLVersion], r.Config[record.ImportedNCCLVersion], r.Config["rccl_version"])
 }
 
 // listOf returns the part of NCCL_ALGO or NCCL_PROTO that applies to the operation of r, or "" if there is none on all its nodes.

@@ -334,7 +334,7 @@ func All() []Entry {
 		{PeerUnreachable, Fabric, Circumstantial, Check, noPart, state, "a connection to a peer failed, over a socket or EFA"},
 		{PeerLost, Fabric, Circumstantial, Check, noPart, state, "a peer stopped responding during a job"},
 		{GPUShared, Setup, Reported, Check, noPart, setting, "two ranks use the same GPU"},
-		{RankMemory, Setup, Reported, Check, noPart, setting, "NCCL or PyTorch reports that a GPU ran out of memory"},
+		{RankMemory, Setup, Reported, Check, noPart, setting, "a log reports that a GPU ran out of memory"},
 		{Hang, Fabric, Circumstantial, Check, noPart, state, "a collective timed out"},
 		{TestFailure, Node, Circumstantial, Check, chip, state, "an imported benchmark failed"},
 		{SeparateWorlds, Setup, Reported, Check, noPart, setting,

@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/imports/nccltests"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -34,8 +32,8 @@ type Ends struct {
 	unreadable                       error            // about the first table of which no row could be read
 	unlisted                         []string         // why, for each log about which busbw check --from may say more
 	hasContent                       bool
-	// The cause and the remedy come from the first bad text that has one.
-	cause, next string
+	causes                           []record.Finding // one for each text that has any; see Text.cause
+	parts                            []nccllog.Part
 }
 
 // Add adds the runs of a text.
@@ -84,12 +82,8 @@ func (e *Ends) Add(t *Text) {
 	if t.Records == 0 && len(t.Runs) == 0 && t.Attachments.Empty() && !t.Bad() {
 		e.empty = append(e.empty, textfmt.Sanitize(t.Name, 200))
 	}
-	if bad := t.Bad(); e.cause == "" || bad && !e.bad {
-		if cause, next := t.cause(); cause != "" {
-			e.cause, e.next = cause, next
-		}
-		e.bad = e.bad || bad
-	}
+	e.addCause(t.cause())
+	e.bad, e.parts = e.bad || t.Bad(), append(e.parts, t.parts...)
 }
 
 // Join adds the runs of another file.
@@ -108,8 +102,9 @@ func (e *Ends) Join(o Ends) {
 	e.empty = append(e.empty, o.empty...)
 	e.findings, e.unlisted = append(e.findings, o.findings...), append(e.unlisted, o.unlisted...)
 	e.unreadable, e.hasContent = cmp.Or(e.unreadable, o.unreadable), e.hasContent || o.hasContent
-	if e.cause == "" || o.bad && !e.bad && o.cause != "" {
-		e.cause, e.next = o.cause, o.next
+	e.parts = append(e.parts, o.parts...)
+	for _, cause := range o.causes {
+		e.addCause(cause)
 	}
 	e.bad = e.bad || o.bad
 }
@@ -121,7 +116,7 @@ func (e *Ends) Paths() []ncclpath.Path { return e.paths }
 func (e *Ends) HasLogs() bool { return e.paths != nil }
 
 // HasCause reports whether any text shows why a test failed, or may be slow.
-func (e *Ends) HasCause() bool { return e.cause != "" }
+func (e *Ends) HasCause() bool { return e.cause().Got != "" }
 
 // HasContent reports whether any text has a record, a run or a finding.
 func (e *Ends) HasContent() bool { return e.hasContent }
@@ -143,60 +138,21 @@ func (e *Ends) Unlisted() string {
 	return fmt.Sprintf("the findings of %d logs may be incomplete: %s", len(e.unlisted), e.unlisted[0])
 }
 
-const nextCheck = conclusion.NextCheck + "  # on the nodes of the test"
-
-// cause returns why a text has no good result, and what to do about it. In order of precedence: the ranks formed no
-// communicator, a run's own error, a failure or warning among the findings, a straggler.
-func (t *Text) cause() (cause, next string) {
-	of := func(f *record.Finding) (string, string) { return summarize(f), f.Remedy }
-	if len(t.Findings) > 0 && t.Findings[0].ID == findingid.SeparateWorlds && t.Findings[0].Verdict == record.Fail {
-		return of(&t.Findings[0])
-	}
-	for i := range t.Runs {
-		w := &t.Runs[i]
-		switch {
-		case w.Cause != "":
-			return w.Cause, cmp.Or(w.Remedy, nextCheck)
-		case w.Low:
-			return nccltests.TooLow, nextCheck
-		}
-	}
-	for _, v := range []record.Verdict{record.Fail, record.Warn} {
-		for i := range t.Findings {
-			if f := &t.Findings[i]; f.Verdict == v && (v == record.Fail || t.Records == 0) {
-				return of(nccllog.CauseOf(f, t.Findings))
-			}
-		}
-	}
-	if f := nccllog.SlowCause(t.Findings); f != nil && !t.Bad() { // it does not explain a failure
-		return of(f)
-	}
-	if t.straggler != "" {
-		return t.straggler, stragglerRemedy
-	}
-	return "", ""
-}
-
-// summarize returns "subject: value".
-func summarize(f *record.Finding) string {
-	return f.Subject + ": " + strings.TrimPrefix(f.Got, f.Subject+": ")
-}
-
 // Annotate adds to the records of a text what decides its next step, since a results file has no findings.
 func (t *Text) Annotate(results []record.Result) {
 	var ends Ends
 	ends.Add(t)
 	ends.MarkFailed(results)
-	lack := ends.lack(nil)
-	if ends.cause == "" && lack == "" {
+	cause, lack := ends.cause(), ends.lack(nil)
+	if cause.Got == "" && lack == "" {
 		return
 	}
 	for i := range results {
 		if r := &results[i]; r.Stated != nil {
 			stated := *r.Stated // records may share it
-			stated.Remedy, stated.LogLacks, r.Stated = ends.next, lack, &stated
+			stated.Remedy, stated.CauseRank, stated.LogLacks, r.Stated = cause.Remedy, cause.Rank, lack, &stated
 			if stated.Failure == "" {
-				stated.Cause = ends.cause
+				stated.Cause = cause.Got
 			}
 		}
 	}
@@ -204,10 +160,10 @@ func (t *Text) Annotate(results []record.Result) {
 
 // Failure returns why the texts of e are bad, or "" if they have no other fault than wrong data. results are theirs.
 func (e *Ends) Failure(results []record.Result) string {
-	if !e.bad || e.cause == "" && e.failed+e.hung == 0 && record.HasWrongData(results) {
+	if !e.bad || e.failure() == "" && e.failed+e.hung == 0 && record.HasWrongData(results) {
 		return ""
 	}
-	return cmp.Or(e.cause, e.Reason(nil))
+	return cmp.Or(e.failure(), e.Reason(nil))
 }
 
 // MarkFailed adds to records why the texts of e are bad. It does nothing if they have no other fault than wrong data.
@@ -227,15 +183,14 @@ func (e *Ends) MarkFailed(results []record.Result) {
 
 // addStored adds what a stored record says about the log from which it was imported.
 func (e *Ends) addStored(r *record.Result) {
-	var stored Ends
-	if r.Stated != nil {
-		stored.cause, stored.next = cmp.Or(r.LogFailure(), r.Stated.Cause), r.Stated.Remedy
-	}
+	isBad := r.LogFailure() != ""
 	if r.IsImported() && r.Error != "" {
-		stored.failed = 1
+		e.failed, isBad = e.failed+1, true
 	}
-	stored.bad = stored.failed > 0 || r.LogFailure() != ""
-	e.Join(stored)
+	e.bad = e.bad || isBad
+	if r.Stated != nil {
+		e.addCause(asCause(record.Finding{Got: cmp.Or(r.LogFailure(), r.Stated.Cause), Remedy: r.Stated.Remedy, Rank: r.Stated.CauseRank}, isBad))
+	}
 }
 
 // Reason says why a conclusion of e and results fails.
@@ -247,8 +202,8 @@ func (e *Ends) Reason(results []record.Result) string {
 		return conclusion.WrongData
 	case e.failed+e.hung > 0:
 		return tests(e.failed+e.hung) + " failed or hung"
-	case e.bad && e.cause != "":
-		return e.cause
+	case e.failure() != "":
+		return e.failure()
 	}
 	return conclusion.NoResult
 }
@@ -294,13 +249,7 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 		c.AddNote(e.irregular)
 	}
 	switch lack := e.lack(results); {
-	case e.cause != "" && e.bad:
-		c.Behind = e.cause
-		c.Propose(conclusion.StepFailedJob, e.next)
-		c.Propose(conclusion.StepUnknownCause, nccllog.UnknownRemedy(""))
-	case e.cause != "":
-		c.Behind = e.cause
-		c.Propose(conclusion.StepAdvice, e.next)
+	case e.diagnose(&c, results):
 	case lack == record.LacksRows || lack == record.LacksEnd:
 		c.Propose(conclusion.StepWholeLog, conclusion.NextWholeLog)
 	case lack == record.LacksTable:

@@ -28,6 +28,7 @@ import (
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
 	"busbw/reports/lineprefix"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/reports/store"
@@ -49,10 +50,11 @@ type Text struct {
 	Calls       []*PerfCall            // where each perftest ran
 	IsLog       bool                   // it is lines of text, which may include the output of other tools
 
-	path      ncclpath.Path // of NCCL, in the whole text
-	stored    Ends          // what the records of a results file say about their logs
-	straggler string        // the worst straggler of a training job, in words
-	unlisted  string        // why busbw check --from may say more, with its command
+	path      ncclpath.Path  // of NCCL, in the whole text
+	parts     []nccllog.Part // what its jobs show about their hosts
+	stored    Ends           // what the records of a results file say about their logs
+	straggler string         // the worst straggler of a training job, in words
+	unlisted  string         // why busbw check --from may say more, with its command
 }
 
 // IsEmpty reports whether a text has no record, run or finding.
@@ -220,7 +222,7 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	case formatText:
 		job := nccltests.NewJob()
 		err = readLines(sink, job, in)
-		text.IsLog, text.path = true, ncclpath.Of(job.NCCL.Paths())
+		text.IsLog, text.path, text.parts = true, ncclpath.Of(job.NCCL.Paths()), job.Parts
 	}
 	if sink.Err() != nil {
 		err = sink.Err()

@@ -17,6 +17,7 @@ type Job struct {
 	NCCL    *nccllog.Log // it knows which lines the job survived
 	HasTest bool         // the log has the output of a benchmark
 	Ran     []string     // the hosts of the tests that have results; "" stands for a test that lists none
+	Parts   []nccllog.Part
 
 	// Failed means that busbw import exits with 3. Otherwise the following lists are empty.
 	Failed     bool
@@ -24,6 +25,8 @@ type Job struct {
 	Errors     []nccllog.Error // the messages that ended the job, the cause first
 	BadResults []Problem       // what is wrong with the results that there are
 	Unfinished []Problem       // why results are missing, also if no message reports an error
+
+	Warnings map[string]record.CauseRank // by id, those that may explain the failure
 }
 
 // Problem is a reason for which a log fails.
@@ -53,6 +56,7 @@ func ReadJob(r io.Reader) (Job, error) {
 		return job, err
 	}
 	text := &Text{Runs: sink.Runs, Findings: sink.Findings, Records: sink.Records}
+	job.Parts = reader.Parts
 	job.HasTest, job.Failed = len(text.Runs) > 0, text.Bad() || len(hasWrongRows) > 0
 	for i := range text.Runs {
 		job.addRun(&text.Runs[i], hasWrongRows[text.Runs[i].Run])
@@ -60,17 +64,20 @@ func ReadJob(r io.Reader) (Job, error) {
 	if !job.Failed {
 		return job, nil
 	}
-	job.Errors = reader.Errors()
+	job.Errors, job.Warnings = reader.Errors(), map[string]record.CauseRank{}
 	job.HasEnded = len(job.Errors) > 0 || hasInterruptedTest(text.Runs)
 	for _, f := range text.Findings {
 		if f.Verdict == record.Fail && f.ID != findingid.TestFailure {
 			job.BadResults = append(job.BadResults, Problem{Finding: f})
 		}
+		if f.Verdict == record.Warn && f.Rank != record.KnownCause {
+			job.Warnings[f.ID] = f.Rank
+		}
 	}
 	isExplained := len(job.Errors)+len(job.BadResults)+len(job.Unfinished) > 0
 	if !isExplained || job.NCCL.Cancelled() {
-		cause, remedy := text.cause()
-		job.Unfinished = slices.Insert(job.Unfinished, 0, Problem{Finding: record.Finding{Got: cause, Remedy: remedy}})
+		cause := text.cause()
+		job.Unfinished = slices.Insert(job.Unfinished, 0, Problem{Finding: record.Finding{Got: cause.Got, Remedy: cause.Remedy}})
 	}
 	return job, nil
 }

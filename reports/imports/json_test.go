@@ -8,7 +8,7 @@ import (
 )
 
 const jsonV3 = `{"version":3,"start_time":"2026-11-30 10:15:00","args":["./all_reduce_perf","-b","32M","-e","32M","-J","out.json"],
-"env":["PATH=/usr/bin","AWS_SECRET_ACCESS_KEY=do-not-keep","NCCL_IB_HCA=mlx5","NCCL_P2P_LEVEL=LOC"],"nccl_version":22809,
+"env":["PATH=/usr/bin","AWS_SECRET_ACCESS_KEY=do-not-keep","NCCL_IB_HCA=mlx5","NCCL_NET_GDR_LEVEL=LOC"],"nccl_version":22809,
 "config":{"nthreads":1,"ngpus":1,"minimum_bytes":33554432,"maximum_bytes":33554432,"step_bytes":1048576,"warmup_iters":1,"iterations":20,"aggregated_iterations":1,"validation":1,"graph":0,"blocking_collectives":"false","per_iter_timing":"true","per_iter_skip":1,"parallel_init":"false",
 "devices":[{"rank":0,"group":0,"pid":11,"hostname":"gpu-a","device":0,"device_hex":"0000:1b:00","device_info":"NVIDIA H100 80GB HBM3"},{"rank":1,"group":0,"pid":12,"hostname":"gpu-b","device":0,"device_hex":"0000:1b:00","device_info":"NVIDIA H100 80GB HBM3"}]},
 "results":[{"size":33554432,"count":8388608,"type":"float","redop":"sum","root":"    -1",
@@ -37,7 +37,7 @@ func TestNcclJSON(t *testing.T) {
 			t.Errorf("%s=%s is kept", k, v)
 		}
 	}
-	if len(text.Findings) != 1 || text.Findings[0].Subject != "NCCL_P2P_LEVEL" {
+	if len(text.Findings) != 1 || text.Findings[0].Subject != "NCCL_NET_GDR_LEVEL" {
 		t.Errorf("%+v", text.Findings)
 	}
 	// Version 1 with the spelling of 2.17.3 to 2.17.8, wrong elements and no iteration times.

@@ -120,7 +120,7 @@ func TestConsecutiveRuns(t *testing.T) {
 	cut = strings.Index(plainLog, "     1048576")
 	text, all = importText(t,
 		plainLog[:cut]+"slurmstepd: error: *** STEP 12.0 ON gpu-a CANCELLED AT 2026-11-30T10:00:00 DUE TO TIME LIMIT ***\n")
-	if len(text.Runs) != 1 || len(all) != 1 || text.Runs[0].State != Failed || all[0].Error == "" ||
+	if len(text.Runs) != 1 || len(all) != 1 || text.Runs[0].State != Hang || all[0].Error == "" ||
 		all[0].Seconds != nil || all[0].Bytes != 1048576 {
 		t.Errorf("%+v", text)
 	}

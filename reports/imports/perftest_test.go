@@ -69,7 +69,7 @@ func TestPerftestLoop(t *testing.T) {
 		"1024 5000 40.0 40.0 4.88": "",
 	} {
 		text, _ := importText(t, good+run("mlx5_2", row))
-		if got, _ := text.cause(); got != want {
+		if got, _ := text.cause().Got, text.cause().Remedy; got != want {
 			t.Errorf("%s: %q, want %q", row, got, want)
 		}
 	}

@@ -109,7 +109,7 @@ func markedDump(op string, times ...int) (text string) {
 
 func TestRootIsNotLate(t *testing.T) {
 	text, _ := importText(t, markedDump("Broadcast", 20, 900, 900, 900))
-	if cause, _ := text.cause(); cause != "" {
+	if cause := text.cause().Got; cause != "" {
 		t.Error(cause)
 	}
 }
@@ -145,7 +145,7 @@ func TestKilledJob(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if cause, _ := text.cause(); !strings.HasPrefix(cause, "straggler rank 1") || len(text.Warnings) != 1 {
+	if cause := text.cause().Got; !strings.HasPrefix(cause, "straggler rank 1") || len(text.Warnings) != 1 {
 		t.Errorf("%q, %q", cause, text.Warnings)
 	}
 }

@@ -19,13 +19,25 @@ type Cause struct {
 	Remedy  string
 
 	pattern *lazyregexp.Pattern // its first non-empty group is the subject
+	state   string              // of the finding
 }
 
 // Fatal reports whether the message means that a job failed.
 func (c *Cause) Fatal() bool { return c.Verdict == record.Fail }
 
 func cause(id string, verdict record.Verdict, pattern *lazyregexp.Pattern, what, remedy string) *Cause {
-	return &Cause{id, verdict, what, remedy, pattern}
+	return &Cause{ID: id, Verdict: verdict, What: what, Remedy: remedy, pattern: pattern}
+}
+
+// Rank says how well the message explains a failure.
+func (c *Cause) Rank() record.CauseRank {
+	switch {
+	case c.Fatal() && c.ID == findingid.PeerLost:
+		return record.LostPeer
+	case c.Fatal() && c.ID == findingid.Hang:
+		return record.Clue
+	}
+	return record.KnownCause
 }
 
 const (
@@ -33,28 +45,15 @@ const (
 	socketUnreachable = "a peer's socket could not be reached: wrong interface, a firewall, or the peer has exited"
 )
 
-// The errors of CUDA that name the hardware (214, 220 and 226), by their texts and names. No process survives them.
-const (
-	eccError    = `uncorrectable ECC error encountered|CUDA_ERROR_ECC_UNCORRECTABLE|cudaErrorECCUncorrectable`
-	nvlinkError = `uncorrectable NVLink error detected|CUDA_ERROR_NVLINK_UNCORRECTABLE|cudaErrorNvlinkUncorrectable` +
-		`|over nvlink or a hardware error`
-)
-
 // multicastError matches the errors of CUDA with which multicast fails. Some releases of NCCL print only their texts.
 // Others in the same place have their own causes, such as a lack of memory or an earlier kernel's fault.
 const multicastError = `(?:1|401|801|999) |'(?:invalid argument|the operation cannot be performed in the present state` +
 	`|operation not supported|unknown error)'`
 
-// causes lists the messages that one line explains. The first row that matches counts.
-// Every pattern must contain one of the words of mayHaveCause, and none of NCCL's function names, which change.
-// List each wording of NCCL in worker/nccl/nccltest/wordings.go; a test looks for it in the real library.
+// causes lists the messages that one line explains, except CUDA's errors, which package hardware knows.
+// The first row that matches counts. Every pattern must contain one of the words of mayHaveCause, and none of NCCL's function
+// names, which change. List each wording of NCCL in worker/nccl/nccltest/wordings.go; a test looks for it in the real library.
 var causes = []*Cause{
-	cause(findingid.GPUMemory, record.Fail, lazyregexp.New(eccError),
-		"a GPU's memory had an uncorrectable ECC error",
-		"find the GPU with busbw check on that rank's node, and reset it; replace it if the error recurs"),
-	cause(findingid.TestFailure, record.Fail, lazyregexp.New(nvlinkError), // its id blames no node: the peers in a rack report it too
-		"an access over NVLink failed, on this GPU or on a peer",
-		"run busbw check on all nodes of the job; the earliest Xid in their kernel logs names the GPU"),
 	cause(findingid.SubnetManager, record.Fail, lazyregexp.New(`sminfo: iberror: failed`),
 		"no subnet manager answers",
 		"start one (opensm or the switch's own), or find out why this port cannot reach it"),
@@ -89,16 +88,12 @@ var causes = []*Cause{
 		lazyregexp.New(`(?i)(Mismatched NCCL version|mismatched? version.*detected|NCCL version mismatch)`),
 		"ranks run different versions of NCCL",
 		"use the same image or library path on all nodes"),
-	cause(findingid.SoftwareVersion, record.Fail,
-		lazyregexp.New(`(?i)(Driver/library version mismatch|CUDA driver version is insufficient)`),
+	cause(findingid.SoftwareVersion, record.Fail, lazyregexp.New(`(?i)(Driver/library version mismatch)`),
 		"the GPU driver and the CUDA libraries do not match",
 		"reboot after a driver update, or use a CUDA version that the driver supports"),
 	cause(findingid.SoftwareVersion, record.Fail, lazyregexp.New(`Inconsistent rail/plane(?: for net ([^\s:]{1,64}))?`),
 		"NCCL 2.32.3 cannot use several active ports of one device; this is a limit of NCCL, not a fault of the node",
 		"use another release of NCCL (2.26.2 has no such limit), or one port of each device (NCCL_IB_HCA=mlx5_0:1,mlx5_1:1)"),
-	cause(findingid.GPUFabric, record.Fail, lazyregexp.New(`(?i)(system not yet initialized|error 802|CUDA_ERROR_SYSTEM_NOT_READY)`),
-		"the NVSwitch fabric is not initialized",
-		hardware.GPU{}.FabricRemedy()), // the line does not name the model
 	cause(findingid.Shm, record.Fail,
 		lazyregexp.New(`(?i)(?:(/dev/shm\S*).*(?:No space left|failed)|No space left on device.*(/dev/shm)`+
 			`|Error while creating shared memory segment|unexpected bus error.*shared memory|insufficient shared memory)`),
@@ -190,9 +185,9 @@ var causes = []*Cause{
 	cause(findingid.Hang, record.Fail, lazyregexp.New(`Watchdog caught collective operation timeout: WorkNCCL\((SeqNum=\d+, OpType=\w+)`),
 		"a collective timed out: a rank is missing, is stuck, or called another collective",
 		"find the rank that did not report this operation: it is the cause, not the ranks that timed out"),
-	cause(findingid.RankMemory, record.Fail, lazyregexp.New(`(?:CUDA out of memory|(out of memory) \(CUDA|Cuda failure.*'out of memory')`),
-		"a GPU ran out of memory: other processes use it, or the sizes are too large",
-		"nvidia-smi shows which processes use it; otherwise lower the largest size (-e)"),
+	cause(findingid.GPUCount, record.Fail, lazyregexp.New(`Invalid number of GPUs(?:: (\d+ requested but only \d+ were found))?`),
+		"the node has fewer GPUs than the test needs",
+		"ranks per node × GPUs per rank must not exceed the node's GPUs"),
 	cause(findingid.GPUDiag, record.Warn, lazyregexp.New(`in health system Thermal: .*thermal violation in (GPU \d+)`),
 		"DCGM reports thermal throttling",
 		"check the cooling: fans, airflow and the temperatures of the neighbouring GPUs"),
@@ -215,15 +210,6 @@ var contextCauses = []*Cause{
 		"a rank tried to reach its peer at a loopback address, to which the peer's host name resolves",
 		"select an address (--advertise, --iface, GLOO_SOCKET_IFNAME, NCCL_SOCKET_IFNAME), "+
 			"or map the host name to its network address in /etc/hosts; later exceptions are consequences"),
-	cause(findingid.GPUCount, record.Fail, lazyregexp.New(`invalid device ordinal`),
-		"a rank requested a GPU that does not exist: the node has more ranks than GPUs",
-		"check the placement of ranks (slots, hosts, ranks per node); the GPU is not at fault"),
-	cause(findingid.GPUCount, record.Fail, lazyregexp.New(`no CUDA-capable device`),
-		"a rank found no GPU: the node shows 0 GPUs",
-		"run nvidia-smi on that node; check the driver, the container's GPU access (--gpus) and CUDA_VISIBLE_DEVICES"),
-	cause(findingid.GPUCount, record.Fail, lazyregexp.New(`Invalid number of GPUs`),
-		"the node has fewer GPUs than the test needs",
-		"ranks per node × GPUs per rank must not exceed the node's GPUs"),
 	cause(findingid.RDMAEvent, record.Fail, lazyregexp.New(`async (?:error )?event.*port error`),
 		"an RDMA port went down during the run",
 		"check the cable, the module and the switch port; watch link_downed and the switch's log"),
@@ -238,13 +224,13 @@ var contextCauses = []*Cause{
 // mayHaveCause is a fast filter in front of the patterns, because logs are long.
 var mayHaveCause = lazyregexp.AnyWord(
 	"sminfo", "already in use", "errno", "verification failed", "permission denied", "enough slots", "orted", "executable",
-	"binary file", "shared libraries", "duplicate gpu", "mismatch", "insufficient", "initialized", "error 802", "not_ready",
+	"binary file", "shared libraries", "duplicate gpu", "mismatch", "insufficient",
 	"shm", "space left", "shared memory", "symbol", "too many open", "libibverbs", "libmlx5", "no device found",
-	"interface found", "ibv_", "no route", "unreachable", "watchdog", "out of memory",
+	"interface found", "ibv_", "no route", "unreachable", "watchdog",
 	"governor", "could not read", "ibpanic", "ib devices", "hcas found", "nvidia-smi has", "nvml", "no devices were",
 	"inforom", "connect ", "wrong type", "nvls", "nvlink sharp", "open device", "health system", "async ", "remote peer",
-	"net/ofi", "allocate mr", "failed to create", "failed to register", "remote=", "device ordinal", "cuda-capable", "number of gpus",
-	"rail/plane", "same gpu", "socket type", "multicast.cc", "uncorrectable", "hardware error",
+	"net/ofi", "allocate mr", "failed to create", "failed to register", "remote=", "number of gpus",
+	"rail/plane", "same gpu", "socket type", "multicast.cc",
 )
 
 // allocatingVerb matches the calls of libibverbs that lock memory.
@@ -287,7 +273,20 @@ var failedAttempt = lazyregexp.New(`, retrying|\[W[\d :.]* socket\.cpp:\d+\] \[c
 // IsFailedAttempt reports whether a line is about an attempt that another one follows.
 func IsFailedAttempt(line string) bool { return failedAttempt.MatchString(line) }
 
+// lookUp consults the tables and CUDA's errors.
 func lookUp(line string, tables ...[]*Cause) (d Diagnosis, ok bool) {
+	e, isOfCUDA := hardware.CUDAErrorIn(line)
+	if d, ok := match(line, tables); !isOfCUDA || ok && e.IsVague {
+		return d, ok
+	}
+	c := cause(e.ID, record.Fail, nil, e.What, e.Remedy(hardware.GPU{})) // the line does not name the model
+	if e.Code == hardware.CUDANotReady {
+		c.state = record.CUDAUnavailable // a service has not started, so the node's hardware is not to blame
+	}
+	return Diagnosis{Cause: c, Subject: cmp.Or(Host(line), TestHost(line))}, true
+}
+
+func match(line string, tables [][]*Cause) (d Diagnosis, ok bool) {
 	if !mayHaveCause(line) {
 		return Diagnosis{}, false
 	}
@@ -318,7 +317,7 @@ func CauseFindings(node string, lines []string) []record.Finding {
 	var counts []int
 	for _, line := range lines {
 		d, ok := lookUp(line, causes)
-		if !ok {
+		if !ok || d.ID == findingid.GPUCount && !testFailure.MatchString(line) { // other programs may choose a wrong GPU themselves
 			continue
 		}
 		k := key{d.ID, cmp.Or(d.Subject, "message"), d.What, d.Fatal()}
@@ -329,7 +328,7 @@ func CauseFindings(node string, lines []string) []record.Finding {
 			counts = append(counts, 1)
 			findings = append(findings, record.Finding{
 				ID: d.ID, Node: node, Subject: k.subject, Verdict: d.Verdict, Got: d.What, Want: "no such message",
-				Evidence: []record.Evidence{{From: "message", Value: Shorten(line)}}, Remedy: d.Remedy,
+				Evidence: []record.Evidence{{From: "message", Value: Shorten(line)}}, Remedy: d.Remedy, Rank: d.Rank(), State: d.state,
 			})
 		}
 	}

@@ -35,7 +35,7 @@ func Effective(r io.Reader) map[string]string {
 		}
 	}
 	effective := l.Surroundings()
-	effective["nccl network"] = l.network.Text
+	effective[record.NCCLNetwork] = l.network.Text
 	effective[record.NCCLTransports] = l.Transports()
 	effective["nccl GPUDirect RDMA off"] = strings.Join(noGDR, ", ")
 	effective[record.NCCLWarnings] = strings.Join(warnings, record.WarningSeparator)

@@ -39,7 +39,7 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 	differing := l.Paths()
 	for _, s := range harmfulSettings {
 		value, ok := l.settings[s.name]
-		if ok && s.harmful(value.Text) && !SettingRefuted(Setting{s.name, value.Text}, l.setByPlugin, l.network.Text) {
+		if ok && s.harmful(value.Text) && l.MayDependOn(s.name) && !SettingRefuted(Setting{s.name, value.Text}, l.setByPlugin, l.network.Text) {
 			add(record.Finding{
 				ID: findingid.NCCLEnv, Verdict: record.Warn, Subject: s.name, Got: value.Text, Want: "not set",
 				Remedy: s.effect + "; unset it and measure again (NCCL also reads /etc/nccl.conf and ~/.nccl.conf)",
@@ -170,10 +170,21 @@ func (l *Log) warningFindings(file string, singleNode bool, reported []record.Fi
 	return findings
 }
 
-// cause has no id, so that nothing else in a log excuses it.
-func (c Completion) cause() *Cause {
-	name, meaning := completion.Describe(c.Status)
-	return &Cause{Verdict: record.Fail, What: fmt.Sprintf("a work request failed with status %d, %s", c.Status, name), Remedy: meaning}
+// Explain returns the cause of a failed work request. It has no id, so that nothing else in a log excuses it.
+func (l *Log) Explain(c Completion) *Cause {
+	memory := completion.MaybeGPU
+	if l.gdr.Used {
+		memory = completion.GPU
+	} else if l.gdr.anyStaged {
+		memory = completion.Host
+	}
+	name, means := completion.Describe(c.Status)
+	why := cause("", record.Fail, nil, fmt.Sprintf("a work request failed with status %d, %s", c.Status, name),
+		completion.Explain(c.Status, memory))
+	if memory != completion.Host && completion.IsOfMemory(c.Status) && means != "" { // NCCL's keys are the less likely cause
+		why.What, why.Remedy = why.What+" ("+means+")", completion.Advise(c.Status, memory)
+	}
+	return why
 }
 
 var (

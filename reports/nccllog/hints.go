@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 )
 
 // A hint is an INFO line that may explain a failure or a slow job. Healthy jobs print many of these lines too.
@@ -55,22 +56,34 @@ func (l *Log) hintFindings(file string, singleNode bool) (findings []record.Find
 			singleNode && h.cause.ID == findingid.Interface || l.excuse(h.cause, singleNode) != ""
 		repeated := slices.ContainsFunc(l.warnings, func(w warning) bool { return w.cause != nil && w.cause.What == h.cause.What })
 		if !refuted && !repeated && len(findings) < maxShown {
-			findings = append(findings, record.Finding{
+			f := record.Finding{
 				ID: h.cause.ID, Verdict: record.Warn, Subject: "NCCL", Got: h.cause.What, Remedy: h.cause.Remedy,
 				Evidence: []record.Evidence{h.Evidence(file)},
-			})
+			}
+			if h.cause.ID == findingid.Interface && l.spansNodes() || h.cause.ID == findingid.PeerUnreachable && !l.initialized {
+				f.Rank = record.ShownCause
+			}
+			findings = append(findings, f)
 		}
 	}
 	return findings
 }
 
+// spansNodes reports whether a job of the log is known to have run on several nodes.
+func (l *Log) spansNodes() bool {
+	return l.nodes > 1 || len(l.job.setups) > 1 || slices.ContainsFunc(l.tests, func(t ncclpath.Test) bool { return t.Nodes > 1 })
+}
+
 // HangCause returns what the lines of the current job suggest as the reason for which it never began, or nil.
-func (l *Log) HangCause(severalNodes bool) *Cause {
-	if f, ok := otherNetworkFinding(l.job.networks.Differences()); ok && l.job.cause == nil && severalNodes {
-		return cause(f.ID, record.Fail, nil, "on "+f.Subject+", "+f.Got, f.Remedy)
+func (l *Log) HangCause(severalNodes bool) (*Cause, record.CauseRank) {
+	if c := l.job.cause; c != nil {
+		return c, c.Rank()
 	}
-	if h := l.job.badAddress; l.job.cause == nil && severalNodes && !(h.bootstrap && l.job.initialized) {
-		return h.cause
+	if f, ok := otherNetworkFinding(l.job.networks.Differences()); ok && severalNodes {
+		return cause(f.ID, record.Fail, nil, "on "+f.Subject+", "+f.Got, f.Remedy), f.Rank
 	}
-	return l.job.cause
+	if h := l.job.badAddress; severalNodes && !(h.bootstrap && l.job.initialized) {
+		return h.cause, record.ShownCause
+	}
+	return nil, record.Guess
 }

@@ -70,6 +70,9 @@ func (l *Log) HostFindings() (findings []record.Finding) {
 		f := record.Finding{
 			ID: d.id, Verdict: record.Warn, Subject: paths[d.key], Got: d.got, Want: "the same path on all hosts", Remedy: d.remedy,
 		}
+		if d.id == findingid.NCCLNetwork {
+			f.Rank = record.ShownCause
+		}
 		if r, ok := l.requested(findingid.GPUDirect); ok && d.id == findingid.NCCLGDR {
 			f.Remedy = "unset " + r.Name + " there, and measure again"
 		} else if d.id == findingid.NCCLGDR && OnlyTooFar(l.gdr.Disabled()) {

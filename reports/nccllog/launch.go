@@ -5,32 +5,17 @@ import "busbw/reports/lazyregexp"
 // This file parses the lines with which nccl-tests and mpirun report a rank that did not start.
 
 var (
-	cudaFailure   = lazyregexp.New(`^\s*(?:\[\d+,(\d+)\]<std(?:out|err)>:)?\s*(\S*?):? ?Test CUDA failure \S+ '([^']*)'`)
-	tooFewGPUs    = lazyregexp.New(`Invalid number of GPUs: (\d+) requested but only (\d+) were found`)
+	testFailure   = lazyregexp.New(`(?:([\w.-]+): )?Test (?:CUDA|HIP) failure |Invalid number of GPUs`)
 	mpirunProcess = lazyregexp.New(`Process name: \[\[\d+,\d+\],(\d+)\]`)
 	exitCode      = lazyregexp.New(`Exit code:\s+(\d+)`)
 )
 
-// CUDAFailure is a failed call of CUDA in nccl-tests.
-type CUDAFailure struct {
-	Rank, Host string // empty if the line does not name them
-	Error      string
-}
-
-// ParseCUDAFailure parses "node-a: Test CUDA failure common.cu:892 'invalid device ordinal'".
-func ParseCUDAFailure(line string) (f CUDAFailure, ok bool) {
-	if m := cudaFailure.FindStringSubmatch(line); m != nil {
-		return CUDAFailure{Rank: m[1], Host: m[2], Error: m[3]}, true
+// TestHost returns the host of "node-a: Test CUDA failure common.cu:892 'invalid device ordinal'", and "" for other lines.
+func TestHost(line string) string {
+	if m := testFailure.FindStringSubmatch(line); m != nil {
+		return m[1]
 	}
-	return f, false
-}
-
-// ParseGPUShortage parses the line with which nccl-tests refuses a node that has too few GPUs.
-func ParseGPUShortage(line string) (requested, found string, ok bool) {
-	if m := tooFewGPUs.FindStringSubmatch(line); m != nil {
-		return m[1], m[2], true
-	}
-	return "", "", false
+	return ""
 }
 
 // Exit is the first process that mpirun saw fail. Its fields are empty until they are known.
@@ -48,8 +33,3 @@ func (e *Exit) Parse(line []byte) bool {
 	}
 	return false
 }
-
-var eccPattern = lazyregexp.New(eccError)
-
-// IsOfMemory reports whether the error is one of the GPU's memory, and so says nothing about how the test was launched.
-func (f CUDAFailure) IsOfMemory() bool { return eccPattern.MatchString(f.Error) }

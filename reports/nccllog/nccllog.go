@@ -46,6 +46,8 @@ type Log struct {
 	hosts             map[string]ncclpath.Host
 	storedDifferences map[string]string // between the hosts; see Restore
 	earlierNetworks   map[string]string // see networkDifferences
+	earlierSetups     []hostSetups      // of the jobs before the current one
+	tests             []ncclpath.Test   // distinct
 
 	job                        job
 	crowded                    crowding // the worst of all jobs
@@ -171,7 +173,7 @@ func (l *Log) parseWarning(line, message, process []byte, number int) {
 	case isCompletion:
 		w.kind = fmt.Sprint(c.Peer, " ", c.Status)
 		if c.Failed() {
-			w.cause = c.cause()
+			w.cause = l.Explain(c)
 		}
 		if first, ok := ParseCompletion(l.completion.Text); !ok || c.Failed() && !first.Failed() {
 			l.completion = w.Quote
@@ -223,6 +225,7 @@ func (l *Log) diagnose(line []byte, number int) Diagnosis {
 
 var (
 	ofiVersion     = lazyregexp.New(`(?:Using|Initializing) aws-ofi-nccl ([\w.+-]{1,80})`)
+	driverVersion  = lazyregexp.New(`^cudaDriverVersion (\d{4,5})$`)
 	libraryVersion = lazyregexp.New(`\b(NCCL|RCCL) version\s*:?\s*(\d[\w.+-]*)`)
 )
 
@@ -240,6 +243,7 @@ func (l *Log) parseInfo(message []byte, number int) bool {
 	l.notePorts(message)
 	if name, value, ok := parseSetting(message); ok {
 		l.set(name, Quote{value, number})
+		l.noteSetup(name, value)
 		return true
 	}
 	if bytes.HasPrefix(message, []byte("NET/")) && bytes.Contains(message, []byte("NCCL_")) {
@@ -255,6 +259,7 @@ func (l *Log) parseInfo(message []byte, number int) bool {
 		}
 		if m := networkName.FindSubmatch(message); m != nil {
 			l.noteNetwork(ncclpath.Network(m[1]))
+			l.noteSetup(ncclpath.NetworkPlugin, string(m[1]))
 		}
 	case bytes.Contains(message, []byte("GPU Direct RDMA ")):
 		if l.gdr.parseDecision(l.LastHost, message) {
@@ -268,11 +273,17 @@ func (l *Log) parseInfo(message []byte, number int) bool {
 		l.nvlsLine = number
 	case bytes.HasPrefix(message, []byte("NET/OFI ")) && ofiVersion.Match(message):
 		l.OFIVersion = string(ofiVersion.FindSubmatch(message)[1])
+		l.noteSetup(ncclpath.OFIPlugin, l.OFIVersion)
 	case bytes.HasPrefix(message, []byte("NET/OFI ")) && providerPattern.Match(message):
 		l.job.provider = string(providerPattern.FindSubmatch(message)[1])
+		l.noteSetup(ncclpath.Provider, l.job.provider)
+	case bytes.HasPrefix(message, []byte("cudaDriverVersion ")) && driverVersion.Match(message):
+		l.job.driver = string(driverVersion.FindSubmatch(message)[1])
+		l.noteSetup(ncclpath.Driver, l.job.driver)
 	case bytes.Contains(message, []byte("NCCL version ")):
 		if _, version, ok := ParseVersion(message); ok && len(version) < 80 {
 			l.Version = version
+			l.noteSetup(ncclpath.Library, version)
 		}
 	default:
 		return false

@@ -1,11 +1,12 @@
 package nccllog
 
 import (
-	"slices"
+	"maps"
 	"strings"
 	"testing"
 
 	"busbw/reports/findingid"
+	"busbw/reports/record"
 )
 
 const head = "gpu01:700:731 [1] "
@@ -52,12 +53,20 @@ func TestParseReturnsOtherText(t *testing.T) {
 	}
 }
 
-func TestFindSettings(t *testing.T) {
+func TestSettings(t *testing.T) {
 	for _, line := range []string{
 		head + "NCCL INFO NCCL_IB_DISABLE set by environment to 1.", "mpirun -x NCCL_IB_DISABLE=1 test",
 		`os.environ["NCCL_IB_DISABLE"] = "1"`, `NCCL_IB_DISABLE: "1"`,
 	} {
-		if got := FindSettings(line); !slices.Equal(got, []Setting{{"NCCL_IB_DISABLE", "1"}}) {
+		if got := maps.Collect(Settings([]string{line})); len(got) != 1 || got[Setting{"NCCL_IB_DISABLE", "1"}] != line {
+			t.Errorf("%s: got %v", line, got)
+		}
+	}
+	for _, line := range []string{
+		record.SuspectP2P, "NCCL_NET_GDR_LEVEL=LOC avoids GPUDirect", "Hint: set NCCL_IB_DISABLE=1", "# export NCCL_IB_DISABLE=1",
+		"you could run mpirun -x NCCL_IB_DISABLE=1 test", head + "NCCL WARN Disable NVLS (NCCL_NVLS_ENABLE=0), e.g. NCCL_NVLS_ENABLE=0",
+	} {
+		if got := maps.Collect(Settings([]string{line})); len(got) > 0 {
 			t.Errorf("%s: got %v", line, got)
 		}
 	}

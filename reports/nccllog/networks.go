@@ -38,17 +38,7 @@ func otherNetworkFinding(entries map[string]string) (f record.Finding, ok bool) 
 	f = record.Finding{
 		ID: findingid.NCCLNetwork, Verdict: record.Warn, Subject: entries[record.HostsOnOtherNetwork],
 		Got: "NCCL's network plugin is " + entries[record.NetworksOfHosts], Want: "the same on all hosts", Remedy: sameNetworkRemedy,
+		Rank: record.ShownCause,
 	}
 	return f, f.Subject != ""
-}
-
-// RemedyForUnknown returns what to do about an error that ended the job, and is not in the table of causes. host may be "".
-func (l *Log) RemedyForUnknown(host string) string {
-	if f, ok := otherNetworkFinding(l.networkDifferences()); ok {
-		return "on " + f.Subject + ", " + f.Got + ": " + f.Remedy
-	}
-	if !l.hasMessages {
-		return UnknownRemedy(host) + "; if it passes, repeat the job with NCCL_DEBUG=INFO"
-	}
-	return UnknownRemedy(host)
 }

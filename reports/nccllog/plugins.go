@@ -25,6 +25,8 @@ type job struct {
 	ranRings        bool
 	largest         communicator
 	networks        ncclpath.HostNetworks
+	setups          hostSetups
+	driver          string // CUDA's version code
 
 	cause       *Cause // the first fatal one
 	badAddress  hint   // the first
@@ -52,6 +54,9 @@ func (l *Log) noteCommunicator(message string) {
 func (l *Log) EndJob() {
 	clear(l.Env)
 	l.earlierNetworks = l.networkDifferences()
+	if len(l.job.setups) > 0 && len(l.earlierSetups) < maxKept {
+		l.earlierSetups = append(l.earlierSetups, l.job.setups)
+	}
 	l.job = job{}
 }
 
@@ -70,12 +75,13 @@ func (l *Log) noteAlgorithm(message []byte) {
 	}
 }
 
-// Surroundings returns entries for a record's Effective map: the current job's tuner, its CPU affinity, its largest communicator, and
-// libfabric's provider and errors, as far as the log shows them.
+// Surroundings returns entries for a record's Effective map: the current job's network, tuner, driver, CPU affinity and largest
+// communicator, and libfabric's provider and errors, as far as the log shows them.
 func (l *Log) Surroundings() map[string]string {
 	all := map[string]string{
 		record.NCCLTuner: l.job.tuner, record.NCCLAffinity: l.job.affinity.String(), record.LibfabricProvider: l.job.provider,
 		record.LibfabricErrors: strings.Join(slices.Sorted(slices.Values(l.job.libfabricErrors)), "; "),
+		record.NCCLNetwork:     l.job.setups[l.LastHost][ncclpath.NetworkPlugin], record.CUDADriver: l.job.driver,
 	}
 	if c := l.job.largest; c.nodes > 0 {
 		all[record.NCCLNodes], all[record.NCCLMNNVL] = strconv.Itoa(c.nodes), c.mnnvl
@@ -107,6 +113,7 @@ func (l *Log) parseTuner(message []byte, number int) {
 	} else if m := tunerLoaded.FindSubmatch(message); m != nil {
 		l.tuner = quote(slices.Concat(m[1:]...), number)
 		l.job.tuner = l.tuner.Text
+		l.noteSetup(ncclpath.Tuner, l.tuner.Text)
 	} else if tunerAbsent.Match(message) {
 		l.job.tuner = cmp.Or(l.job.tuner, record.NoTuner)
 		l.noTuner = quote(message, number)

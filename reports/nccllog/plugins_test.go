@@ -84,7 +84,7 @@ func TestSurroundings(t *testing.T) {
 			map[string]string{record.LibfabricErrors: "Unresponsive receiver"}, warn("nccl-warn")},
 		{[]string{failed}, map[string]string{record.LibfabricErrors: "aws-ofi-nccl initialization failed"}, warn("libfabric")},
 		{[]string{failed, "Using network IB"},
-			map[string]string{record.LibfabricErrors: "aws-ofi-nccl initialization failed"}, remark("libfabric")},
+			map[string]string{record.LibfabricErrors: "aws-ofi-nccl initialization failed", record.NCCLNetwork: "IB"}, remark("libfabric")},
 	} {
 		l := parsed(c.lines...)
 		if got := l.Surroundings(); !maps.Equal(got, c.want) {

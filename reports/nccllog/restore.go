@@ -17,6 +17,7 @@ func Restore(results []*record.Result) *Log {
 	seen := map[entry]bool{} // most are equal for all sizes
 	for _, r := range results {
 		l.GPU = cmp.Or(l.GPU, r.GPUModelName())
+		l.AddTest(r)
 		l.finished = l.finished && r.Error == ""
 		for _, entries := range []map[string]string{r.Config, r.Effective} {
 			for key, value := range entries {

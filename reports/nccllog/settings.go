@@ -2,11 +2,14 @@ package nccllog
 
 import (
 	"bytes"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
+	"busbw/reports/textio"
 )
 
 // parseSetting parses the message "NCCL_ALGO set by environment to Ring.", or "Comm config CTAPolicy reset to
@@ -32,16 +35,27 @@ func parseSetting(message []byte) (name, value string, ok bool) {
 // Setting is the value of an NCCL variable.
 type Setting struct{ Name, Value string }
 
-var settingPattern = lazyregexp.New(`\b(NCCL_[A-Z0-9_]+)["']?\]?(?:\s*=\s*|:\s*|\s+value:\s*| set (?:by environment )?to )` +
-	`["']?([\w^=,:./+-]*)`)
-
-// FindSettings returns the NCCL variables that a line sets or reports, in the syntax of NCCL's log, a shell,
-// mpirun -x, Python or YAML. It does not check whether the line is a comment.
-func FindSettings(line string) (settings []Setting) {
-	for _, m := range settingPattern.FindAllStringSubmatch(line, maxKept) {
-		settings = append(settings, Setting{m[1], strings.TrimRight(m[2], ".,")})
+// Settings yields the variables that lines set or report, each with its line. It knows NCCL's log, and what [textio.Settings] does.
+func Settings(lines []string) iter.Seq2[Setting, string] {
+	return func(yield func(Setting, string) bool) {
+		var script textio.Settings
+		for _, line := range lines {
+			if !strings.Contains(line, "NCCL_") && !strings.Contains(line, "value:") {
+				continue
+			}
+			var set []textio.Setting
+			if name, value, ok := parseSetting([]byte(line)); ok {
+				set = []textio.Setting{{Name: name, Value: value}}
+			} else if !IsMessage(line) {
+				set, _, _ = script.Line(line) // a line with an unclosed quote sets nothing
+			}
+			for _, s := range set {
+				if ncclpath.IsVariable(s.Name) && !s.Bare && !yield(Setting{s.Name, strings.TrimRight(s.Value, ",")}, line) {
+					return
+				}
+			}
+		}
 	}
-	return settings
 }
 
 // harmfulSettings lists the variables that disable a fast path or a safeguard.
@@ -77,6 +91,19 @@ func oneOf(values ...string) func(string) bool {
 func nonzero(value string) bool {
 	n, err := strconv.Atoi(value)
 	return err == nil && n != 0
+}
+
+// AddTest records the test of a result.
+func (l *Log) AddTest(r *record.Result) {
+	if t := ncclpath.TestOf(r); len(l.tests) < maxKept && !slices.Contains(l.tests, t) {
+		l.tests = append(l.tests, t)
+	}
+}
+
+// MayDependOn reports whether a variable can have changed the speed of any job in the log.
+func (l *Log) MayDependOn(name string) bool {
+	isUnknown := len(l.tests) == 0 || len(l.tests) == maxKept
+	return isUnknown || slices.ContainsFunc(l.tests, func(t ncclpath.Test) bool { return t.DependsOn(name) })
 }
 
 // HarmfulSetting reports whether a setting disables a fast path or a safeguard, and describes its effect.

@@ -57,6 +57,7 @@ type Finding struct {
 	Excuse    string `json:"-"`
 	Predicted bool   `json:"-"` // no limit applies, and the result was compared with a prediction instead
 
+	Rank       CauseRank   `json:"-"` // among the causes of a job's failure
 	Difference *Difference `json:"-"` // set if it is about a fact in which the nodes differ
 }
 

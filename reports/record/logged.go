@@ -10,6 +10,8 @@ const (
 	NCCLNodes         = "nccl nodes"        // nNodes of the communicator, which counts an NVLink domain as one node
 	NCCLMNNVL         = "nccl mnnvl"        // "1" if the communicator may use NVLink between nodes, or "0"
 	NCCLPorts         = "nccl rdma ports"   // how many NCCL found on a node
+	NCCLNetwork       = "nccl network"      // "IB", "Socket" or the name of a plugin
+	CUDADriver        = "nccl cuda driver"  // the version code of the driver, such as "12040"
 	LibfabricProvider = "libfabric provider"
 	LibfabricErrors   = "libfabric errors"
 )

@@ -29,6 +29,8 @@ type Stated struct {
 	// Cause is what the log shows about a missing or slow result, unless Failure says it. Remedy is the step for either.
 	Cause  string `json:"cause,omitempty"`
 	Remedy string `json:"remedy,omitempty"`
+	// CauseRank orders the causes of several logs.
+	CauseRank CauseRank `json:"cause_rank,omitempty"`
 	// LogLacks is what is missing from any test of the log, which may have no record of its own.
 	LogLacks Lack `json:"log_lacks,omitempty"`
 	// Cut is true if the test printed no summary: it failed, was stopped, or its log is truncated.

@@ -2,9 +2,11 @@ package textio
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"busbw/reports/lazyregexp"
+	"busbw/reports/sliceutil"
 )
 
 // Setting is an environment variable that a script, a launcher or a job description sets.
@@ -14,7 +16,8 @@ type Setting struct {
 }
 
 // Settings parses lines for the variables that they set. It knows NAME=VALUE, export, setenv, mpirun -x, Hydra's
-// -genv, Slurm's --export, and the name and value of a container in YAML, which may be on two lines.
+// -genv, Slurm's --export, and the name and value of a container in YAML, which may be on two lines, and Python's os.environ.
+// A sentence sets nothing.
 type Settings struct {
 	name string // variable whose value is on the next line
 	verb string // option at the end of the previous line
@@ -24,6 +27,15 @@ type Settings struct {
 func (s *Settings) Line(line string) (set []Setting, only bool, err error) {
 	line = strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(line), "#SBATCH"))
 	line = trimPrompt(line)
+	// A "#" before more than a setting is root's prompt, or begins a remark about what ran.
+	if rest := strings.TrimLeft(line, "# \t"); strings.HasPrefix(line, "#") && !strings.Contains(rest, "#") {
+		if set, isCommentedOut, _ := new(Settings).Line(rest); !isCommentedOut {
+			return set, false, nil
+		}
+	}
+	if m := pythonSetting.FindStringSubmatch(line); m != nil {
+		return []Setting{{Name: m[1], Value: m[2]}}, true, nil
+	}
 	if i := strings.IndexByte(line, '#'); i == 0 || i > 0 && (line[i-1] == ' ' || line[i-1] == '\t') {
 		line = line[:i]
 	}
@@ -37,6 +49,9 @@ func (s *Settings) Line(line string) (set []Setting, only bool, err error) {
 	s.name = ""
 	verb := s.verb
 	s.verb = ""
+	if isSentence(words) {
+		return nil, false, nil
+	}
 	only = len(words) > 0
 	for i := 0; i < len(words); i++ {
 		w := words[i]
@@ -71,12 +86,31 @@ func (s *Settings) Line(line string) (set []Setting, only bool, err error) {
 	return set, only && len(set) > 0, nil
 }
 
-// trimPrompt removes a shell prompt: "$ ", "me@gpu01:~$ ", "[root@gpu01 ~]# ". A bare "# " begins a comment.
+// trimPrompt removes a shell prompt: "$ ", "me@gpu01:~$ ", "[root@gpu01 ~]# ".
 func trimPrompt(line string) string {
 	return line[len(shellPrompt.FindString(line)):]
 }
 
-var shellPrompt = lazyregexp.New(`^(?:\$|(?:[\w.-]+@[\w.-]+:[^\s$#]*|\[[\w.-]+@[^\]]+\])[$#]) +`)
+var (
+	shellPrompt   = lazyregexp.New(`^(?:\$|(?:[\w.-]+@[\w.-]+:[^\s$#]*|\[[\w.-]+@[^\]]+\])[$#]) +`)
+	pythonSetting = lazyregexp.New(`^[\w.]+\[["'](\w+)["']\] *= *["']([^"']*)["']`)
+	// proseWord matches the words of advice that are no part of a command.
+	proseWord = lazyregexp.New(`(?i)^(?:try|use|using|add|setting|consider|please|you|should|the|to|or|and|with|without|unless):?$`)
+	plainWord = lazyregexp.New(`^[A-Za-z]+[.,:]?$`)
+)
+
+// isSentence reports whether words only mention a setting, as in "try NAME=1" and "NAME=1 avoids this".
+func isSentence(words []string) bool {
+	isAssignment := func(w string) bool { return strings.Contains(w, "=") }
+	at := slices.IndexFunc(words, isAssignment)
+	if at < 0 {
+		return false
+	}
+	after := words[at+1:]
+	isAdvised := at > 0 && strings.EqualFold(words[at-1], "set") && (at > 1 || len(after) > 0)
+	isExplained := len(after) > 1 && sliceutil.All(after, plainWord.MatchString)
+	return isAdvised || isExplained || slices.ContainsFunc(words, proseWord.MatchString)
+}
 
 // parseYAML parses "name: X" followed by "value: Y", on one line or two.
 func (s *Settings) parseYAML(words []string) (set []Setting, ok bool) {

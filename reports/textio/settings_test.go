@@ -22,7 +22,8 @@ func TestSettings(t *testing.T) {
 		"- -x\n- NCCL_ALGO=Ring":                                                   "NCCL_ALGO=Ring!",
 		"NCCL_ALGO: Ring":                                                          "NCCL_ALGO=Ring!",
 		"unset NCCL_ALGO":                                                          "NCCL_ALGO!",
-		"try NCCL_P2P_DISABLE=1 first":                                             "NCCL_P2P_DISABLE=1",
+		"try NCCL_P2P_DISABLE=1 first":                                             "",
+		"# NCCL_ALGO=Ring mpirun ./test":                                           "NCCL_ALGO=Ring",
 		"# NCCL_ALGO=Ring":                                                         "",
 		"name: x y":                                                                "",
 	} {

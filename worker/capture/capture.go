@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textio"
@@ -50,6 +51,7 @@ type Reading struct {
 
 	progress []record.Finding // how far the job got on each node
 	failure  *record.Finding  // why the job failed, if it did; also set with ErrNothing
+	jobs     []nccllog.Part
 	outputs  outputs
 	parts    partsByNode
 }
@@ -94,6 +96,8 @@ func judgeText(text, device string, gbps float64) (Reading, error) {
 	got.Facts, got.parts = collectFacts(all), collectParts(all)
 	for _, job := range jobs {
 		got.Findings = append(got.Findings, differingHosts(job, got.Findings)...)
+		job.RankWarnings(got.Findings)
+		got.jobs = append(got.jobs, job.Parts...)
 		got.Benchmark = got.Benchmark || job.HasTest
 		got.failure = cmp.Or(got.failure, job.Failure(len(got.outputs) > 0))
 	}
@@ -299,11 +303,10 @@ func checkers(matrices nvidia.Matrices, job *logs.Job) []checker {
 			"use_cuda", "Using network", "NET/IB : Using"}, logs.CheckGPUDirect, noKind},
 		{wholeSection, []string{"llocate MR"}, logs.CheckGPURegistration, noKind},
 		{wholeSection, []string{"locked", "ulimit", "emlock", "MEMLOCK", "ibv_", "llocate MR"}, job.CheckMemlock, memlockOutput},
-		{matchingLines, []string{"async", "NCCL_", "Using network"}, logs.CheckEvents, noKind},
+		{matchingLines, []string{"async", "NCCL_", "value:", "Using network"}, job.CheckEvents, noKind},
 		{wholeSection, []string{"Connection closed by remote peer", "Got completion"}, job.CheckLostPeers, noKind},
 		{wholeSection, []string{"Using", "inet", "remote="}, job.CheckAddresses, noKind},
 		{matchingLines, []string{"127.", "::1"}, logs.CheckHostsFile, noKind},
-		{matchingLines, []string{"CUDA failure", "Invalid number", "Process name", "Exit code"}, logs.CheckLaunch, noKind},
 		{wholeSection, []string{"NCCL_", "UCX_", "mtu", "hca=", "GB/s", "Gb/s"}, logs.CheckTrials, noKind},
 		{wholeSection, []string{"nhc:", "unable to resolve"}, logs.CheckNHC, noKind},
 		{wholeSection, nil, job.CheckMessages, noKind},

@@ -12,8 +12,10 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/capture/ib"
@@ -68,7 +70,7 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 	if !recognized {
 		return nil, fmt.Errorf("%s: %w", strings.Join(names, ", "), ErrNothing)
 	}
-	logs.CausesFirst(all.findings)
+	all.findings = append(all.causesFirst(), nccllog.CompareHosts(all.jobs)...)
 	all.findings = append(all.findings, jobs.brokenOff()...)
 	found := slices.Concat(logs.FollowLostPeers(all.findings, all.writers), judge.Modules(all.modules, o.Gbps), ib.CheckCounters(all.counters))
 	found = append(found, all.parts.judgeMatrices()...)
@@ -123,6 +125,8 @@ func dateCounters(counters []ib.Counters, file string) {
 // collection accumulates the readings of several files.
 type collection struct {
 	findings []record.Finding
+	causes   []record.Finding // of each file whose job failed
+	jobs     []nccllog.Part
 	writers  []logs.Writer
 	modules  []judge.Module
 	counters []ib.Counters
@@ -145,9 +149,13 @@ func qualifiedName(fileNode, node string) string {
 // add merges the reading of a file whose name stands for fileNode.
 func (c *collection) add(fileNode string, got Reading) {
 	qualify := func(node string) string { return qualifiedName(fileNode, node) }
-	for _, f := range slices.Concat(got.Findings, got.progress) {
-		f.Node = qualify(f.Node)
-		c.findings = append(c.findings, f)
+	found := slices.Concat(got.Findings, got.progress)
+	for i := range found {
+		found[i].Node = qualify(found[i].Node)
+	}
+	c.findings, c.jobs = append(c.findings, found...), append(c.jobs, got.jobs...)
+	if first := record.FirstCause(sliceutil.Pointers(found)); got.failure != nil && first != nil && first.Verdict == record.Fail {
+		c.causes = append(c.causes, *first)
 	}
 	for of, isFull := range got.outputs {
 		c.outputs.add(qualify(of.node), of.kind, isFull)
@@ -171,6 +179,20 @@ func (c *collection) add(fileNode string, got Reading) {
 			c.addFact(fact, qualify(node), value)
 		}
 	}
+}
+
+// causesFirst returns the findings in the order of their rank. Of equal causes of jobs, the order of the files does not decide the first.
+func (c *collection) causesFirst() []record.Finding {
+	remedy := ""
+	if len(c.causes) > 1 {
+		remedy = slices.MinFunc(c.causes, record.CompareCauses).Remedy
+	}
+	isFirst := func(f record.Finding) int {
+		return stats.Bit(f.Verdict == record.Fail && f.Remedy == remedy && remedy != "")
+	}
+	return slices.SortedStableFunc(slices.Values(c.findings), func(a, b record.Finding) int {
+		return cmp.Or(cmp.Compare(a.Rank, b.Rank), isFirst(b)-isFirst(a))
+	})
 }
 
 // addFact records a node's value of a fact. If several files report it, their lists of values are merged.

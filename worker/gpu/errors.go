@@ -110,39 +110,11 @@ func Remedy(err error) string {
 
 // hint returns the usual cause of a code and its remedy.
 func (c Code) hint() string {
-	switch c {
-	case OutOfMemory:
-		return "another process may hold the memory (nvidia-smi shows it); smaller sizes need less"
-	case 3:
-		return "the driver is not usable: the nvidia kernel module may be missing, or /dev/nvidia* are not in this container"
-	case 34:
-		return "this is the toolkit's stub library: LD_LIBRARY_PATH must not contain a stubs directory"
-	case Unavailable:
-		return "another process holds the device exclusively (nvidia-smi -q -d COMPUTE: exclusive mode)"
-	case 214:
-		return "uncorrectable ECC error: drain the node and see nvidia-smi -q -d ECC"
-	case 220:
-		return "an NVLink failed: see nvidia-smi nvlink -e and the kernel log for Xid 74"
-	case 221:
-		return "libnvidia-ptxjitcompiler.so.1, which comes with the driver, is missing: containers get it with NVIDIA_DRIVER_CAPABILITIES=compute,utility"
-	case 223:
-		return "CUDA_DISABLE_PTX_JIT is set: busbw's kernels are PTX, so unset it"
-	case tooManyPeers:
-		return "a GPU without NVSwitch supports 8 peers: use fewer ranks, or exclude distant GPUs with NCCL_P2P_LEVEL"
-	case 719:
-		return "see the kernel log for an Xid message of this device"
-	case 802:
-		return "the NVSwitch fabric is not ready: " + installedModel(os.DirFS("/")).FabricRemedy()
-	case 35:
-		return "the kernel driver is older than libcuda.so.1: update it, or reboot after an update"
-	case 804:
-		return "this GPU does not support the cuda-compat libraries: remove them from the library path, or reboot after a driver update"
-	case 803:
-		return "the library and the kernel module are of different versions: reboot after a driver update"
-	case 999:
-		return "load nvidia-uvm (nvidia-modprobe -u -c 0), or reload it after a suspend; otherwise see the kernel log"
+	e, ok := hardware.CUDAErrorOf(int(c))
+	if !ok {
+		return ""
 	}
-	return ""
+	return e.What + ": " + e.Remedy(installedModel(os.DirFS("/")))
 }
 
 // Info holds a device's attributes.

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textio"
 )
 
@@ -145,7 +146,7 @@ func addVariables(env map[string]string, line []byte) map[string]string {
 	var script textio.Settings
 	set, _, _ := script.Line(string(line[:min(len(line), 8192)])) // a line with an unclosed quote sets nothing
 	for _, v := range set {
-		if isNCCLVariable(v.Name) && !v.Bare && len(env) < 4*parser.MaxKept && len(v.Value) < 1024 {
+		if ncclpath.IsVariable(v.Name) && !v.Bare && len(env) < 4*parser.MaxKept && len(v.Value) < 1024 {
 			env[v.Name] = v.Value
 		}
 	}

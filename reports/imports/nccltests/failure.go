@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/imports/parser"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/nccllog"
@@ -18,11 +19,7 @@ import (
 type failureKind int
 
 const (
-	failDeviceOrdinal failureKind = iota
-	failNoDevice
-	failFabric
-	failDriver
-	failRuntime
+	failRuntime failureKind = iota
 	failGPUFault
 	failNCCL
 	failTimeout
@@ -44,10 +41,6 @@ var failureMessages = []struct {
 	kind   failureKind
 	remedy string
 }{
-	{"invalid device ordinal", failDeviceOrdinal, ""},
-	{"no CUDA-capable device", failNoDevice, ""},
-	{"system not yet initialized", failFabric, ""},
-	{"CUDA driver version is insufficient", failDriver, ""},
 	{"Test CUDA failure", failRuntime, ""},
 	{"Test HIP failure", failRuntime, ""},
 	{"Memory access fault by GPU", failGPUFault, ""},
@@ -88,12 +81,13 @@ type failures struct {
 	expectsExit bool // see skipExpectedExit
 }
 
-// failure is all messages of one kind.
+// failure is all messages of one kind and cause.
 type failure struct {
 	kind   failureKind
 	text   string // of the first message
 	line   int
 	remedy string
+	cause  string // if the messages have a known one
 	host   string // that the first message names, or ""
 	count  int
 	who    []string // ranks or hosts, in order
@@ -159,7 +153,10 @@ func (f *failures) add(message failure, t []byte, who string) {
 	if message.kind != failLauncher && message.kind != failRegistration && len(f.messages) < parser.MaxHosts {
 		f.messages = append(f.messages, message)
 	}
-	i := slices.IndexFunc(f.kinds, func(k failure) bool { return k.kind == message.kind })
+	if e, ok := hardware.CUDAErrorIn(message.text); ok {
+		message.cause = e.What
+	}
+	i := slices.IndexFunc(f.kinds, func(k failure) bool { return k.kind == message.kind && k.cause == message.cause })
 	if i < 0 {
 		i = len(f.kinds)
 		f.kinds = append(f.kinds, message)
@@ -198,11 +195,14 @@ func (j *Job) Report(s *parser.Sink) {
 	if f, ok := j.NCCL.FaultFinding(s.Name); ok {
 		s.Findings = append(s.Findings, f)
 	}
-	hasWrongData := slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.Failed })
-	s.Findings = append(s.Findings, j.failures.findings(s.Name, j.NCCL, hasWrongData)...)
-	if f, ok := j.NCCL.FailureFinding(s.Name); ok && record.Worst(s.Findings) != record.Fail {
-		s.Findings = append(s.Findings, f)
+	s.Findings = append(s.Findings, j.failures.findings(s.Name, j.NCCL, s.Runs)...)
+	if f, ok := j.NCCL.FailureFinding(s.Name); ok {
+		if !slices.ContainsFunc(s.Findings, func(o record.Finding) bool { return o.Verdict == record.Fail && o.Rank <= f.Rank }) {
+			s.Findings = append(s.Findings, f)
+		}
 	}
+	hasFailed := record.Worst(s.Findings) == record.Fail || slices.ContainsFunc(sliceutil.Pointers(s.Runs), (*parser.TestRun).Bad)
+	j.Parts = j.NCCL.Parts(hasFailed, singleNode(s.Runs))
 	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs), s.Findings...)...)
 }
 
@@ -237,7 +237,9 @@ func (f *failures) firstHost() string {
 
 // findings returns one finding per kind of failure. An error code of NCCL or a launcher reveals little, so the first
 // such failure is explained by the first known cause in the log, or else by the fatal warning.
-func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (findings []record.Finding) {
+func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun) (findings []record.Finding) {
+	hasWrongData := slices.ContainsFunc(runs, func(w parser.TestRun) bool { return w.Failed })
+	wasRunning := len(runs) > 0 && runs[len(runs)-1].Rows > 0
 	cause, causeLine, haveCause := log.FirstCause()
 	fatal, haveFatal := log.FatalError()
 	haveFatal = haveFatal && !haveCause && log.FailedCompletion() == ""
@@ -247,7 +249,7 @@ func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (f
 		}
 		found := record.Finding{
 			ID: findingid.TestFailure, Verdict: record.Fail, Subject: cmp.Or(strings.Join(k.who, ", "), "the test"), Got: k.text,
-			Evidence: []record.Evidence{nccllog.Quote{Text: k.text, Line: k.line}.Evidence(file)}, Remedy: k.remedy,
+			Evidence: []record.Evidence{nccllog.Quote{Text: k.text, Line: k.line}.Evidence(file)}, Remedy: k.remedy, Rank: record.Guess,
 		}
 		if k.count > 1 {
 			found.Got += fmt.Sprintf(" (%d such lines)", k.count)
@@ -255,18 +257,22 @@ func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (f
 		if k.kind == failSegv {
 			found.Got += "; this crash may follow from an earlier error"
 		}
-		isVague := k.kind == failNCCL || k.kind == failTest || k.kind == failLauncher
+		isVague := k.kind == failRuntime || k.kind == failNCCL || k.kind == failTest || k.kind == failLauncher
 		own, known := nccllog.Diagnose(k.text)
 		switch {
 		case known && own.Fatal():
-			found.Got, found.Remedy = own.What+": "+found.Got, own.Remedy
-			haveCause = haveCause && own.Cause != cause.Cause
+			found.Got, found.Remedy, found.Rank = own.What+": "+found.Got, own.Remedy, own.Rank()
+			haveCause = haveCause && own.What != cause.What
 		case k.remedy != "":
+			found.Rank = record.KnownCause
 		case k.kind == failLauncher && nccllog.IsCancellation(k.text):
 			found.Remedy = "Slurm stopped the job: run it again with enough time, or fewer sizes"
-		case hasWrongData && k.kind != failNCCL && isVague && !haveCause: // it only repeats the exit status
+			if wasRunning { // otherwise it says only how a hang ended
+				found.Rank = record.KnownCause
+			}
+		case hasWrongData && (k.kind == failTest || k.kind == failLauncher) && !haveCause: // it only repeats the exit status
 		case isVague && haveCause:
-			found.Got, found.Remedy = cause.What+": "+found.Got, cause.Remedy
+			found.Got, found.Remedy, found.Rank = cause.What+": "+found.Got, cause.Remedy, cause.Rank()
 			found.Evidence = append(found.Evidence, causeLine.Evidence(file))
 			haveCause = false
 		case isVague && haveFatal && !slices.ContainsFunc(f.kinds, func(other failure) bool { return other.line == fatal.Line }):
@@ -289,7 +295,9 @@ func (f *failures) findings(file string, log *nccllog.Log, hasWrongData bool) (f
 		if meaning := exitMeanings[f.exit.Code]; meaning != "" {
 			got += " (nccl-tests: " + meaning + ")"
 		}
-		findings = append(findings, record.Finding{ID: findingid.TestFailure, Verdict: record.Fail, Subject: "launcher", Got: got})
+		findings = append(findings, record.Finding{
+			ID: findingid.TestFailure, Verdict: record.Fail, Subject: "launcher", Got: got, Rank: record.Guess,
+		})
 	}
 	return findings
 }

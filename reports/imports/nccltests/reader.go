@@ -18,6 +18,7 @@ import (
 	"busbw/reports/imports/token"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textio"
 )
 
@@ -29,7 +30,8 @@ const (
 
 // Job is the state that the readers of all processes of a text share.
 type Job struct {
-	NCCL *nccllog.Log // the caller passes NCCL's own lines to it
+	NCCL  *nccllog.Log   // the caller passes NCCL's own lines to it
+	Parts []nccllog.Part // set by Report
 
 	// The caller sets these before each line.
 	Labelled      bool // some line so far had a launcher's label
@@ -415,7 +417,7 @@ func (s *Reader) parseExports(t []byte) {
 	maps.Copy(exports, s.exports)
 	for _, v := range set {
 		switch {
-		case !isNCCLVariable(v.Name):
+		case !ncclpath.IsVariable(v.Name):
 		case v.Bare:
 			delete(exports, v.Name) // unset
 		case len(exports) < 4*parser.MaxKept && len(v.Value) < 1024:
@@ -423,10 +425,4 @@ func (s *Reader) parseExports(t []byte) {
 		}
 	}
 	s.exports = exports
-}
-
-// isNCCLVariable reports whether a variable belongs to NCCL, RCCL or libfabric. Records keep no others.
-func isNCCLVariable(name string) bool {
-	family, _, ok := strings.Cut(strings.TrimPrefix(name, "OFI_"), "_")
-	return len(name) <= 64 && ok && (family == "NCCL" || family == "RCCL" || family == "FI")
 }

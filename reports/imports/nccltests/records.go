@@ -60,6 +60,7 @@ func (s *Reader) emitRun(blk *block, run *runRows, beside int) {
 	w.addNotes(run, &c)
 	w.noteFormat(blk)
 	base := s.baseRecord(blk, run, &w)
+	s.NCCL.AddTest(&base)
 	s.emitRows(base, blk, run, &c, &w)
 	s.AddRun(w.TestRun)
 }
@@ -273,7 +274,8 @@ const hung = "header but no rows: the first collective never finished, or the jo
 // resolveState determines how the run ended, and why.
 func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	failure := cmp.Or(s.failures.first, blk.err, s.NCCL.FailedCompletion())
-	cause := s.NCCL.HangCause(len(w.Hosts) > 1)
+	cause, rank := s.NCCL.HangCause(len(w.Hosts) > 1)
+	w.Rank = record.Guess
 	// A run that hangs in its first size leaves the beginning of one row.
 	isUnreadable := len(blk.rows) == 0 && blk.skippedRows > 0 &&
 		(blk.closed() || blk.skippedRows > blk.runs() && failure == "" && cause == nil)
@@ -282,6 +284,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	case blk.busbwFailure() != "": // up to 0.13, busbw printed a summary all the same
 		failure = "busbw reported a failure: " + blk.busbwFailure()
 		w.Fail(parser.Failed, failure, "")
+		w.Rank = record.KnownCause
 	case w.Rows > 0 && (run.validation != nil || run.average != nil):
 		w.State = parser.Complete
 	case run.label != "":
@@ -295,7 +298,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 		w.State = parser.Unreadable
 	case run.average != nil:
 		w.State = parser.Summary
-	case failure != "":
+	case failure != "" && !s.failures.cancelled: // a cancellation before the first row only ends a hang
 		w.State, w.Error = parser.Failed, "no rows; first error: "+failure // a finding has its cause
 	case blk.truncated:
 		w.State = parser.NoSummary
@@ -305,6 +308,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 		w.Notes = append(w.Notes, "the text has none of its rows")
 	case cause != nil:
 		w.Fail(parser.Hang, hung+"; "+cause.What, cause.Remedy)
+		w.Rank = rank
 	case len(w.Hosts) > 1:
 		w.Fail(parser.Hang, hung, record.SuspectNetwork)
 	case nccllog.ForbidsP2P(func(name string) string { return cmp.Or(s.NCCL.Env[name], blk.cmd.env[name], blk.exports[name]) }):

@@ -18,23 +18,24 @@ type TestRun struct {
 	Groups     int    // communicators that a split ran at the same time; usually 1
 	Hosts      []string
 	Rows       int
-	Line       int      // where it begins
-	State      string   // Complete, Summary, ...
-	Error      string   // why it has no result or only a part, if State is Hang or Failed
-	Cause      string   // Error without its remedy; empty if a finding has the details
-	Remedy     string   // what to do about Cause
-	EndedBy    string   // the error that ended it after some rows, if State is NoSummary
-	Beside     int      // runs that printed into the text at the same time, including this one
-	Average    *float64 // average busbw as printed, GB/s
-	Computed   *float64 // mean busbw of its rows, GB/s
-	Wrong      *int64   // wrong values as printed
-	Failed     bool     // the tool reported wrong data
-	Low        bool     // the tool reported a bandwidth below its required minimum
-	Unfinished bool     // busbw wrote the text, and says that its run ended early
-	Irregular  string   // the first drop or dip of its bandwidth over the sizes, in a few words
-	Unchecked  string   // why the wrong data that it reports does not count
-	Notes      []string // doubts and remarks about its rows
-	Says       []string // its rows in words, for tools with unusual units
+	Line       int              // where it begins
+	State      string           // Complete, Summary, ...
+	Error      string           // why it has no result or only a part, if State is Hang or Failed
+	Cause      string           // Error without its remedy; empty if a finding has the details
+	Remedy     string           // what to do about Cause
+	Rank       record.CauseRank // of Cause
+	EndedBy    string           // the error that ended it after some rows, if State is NoSummary
+	Beside     int              // runs that printed into the text at the same time, including this one
+	Average    *float64         // average busbw as printed, GB/s
+	Computed   *float64         // mean busbw of its rows, GB/s
+	Wrong      *int64           // wrong values as printed
+	Failed     bool             // the tool reported wrong data
+	Low        bool             // the tool reported a bandwidth below its required minimum
+	Unfinished bool             // busbw wrote the text, and says that its run ended early
+	Irregular  string           // the first drop or dip of its bandwidth over the sizes, in a few words
+	Unchecked  string           // why the wrong data that it reports does not count
+	Notes      []string         // doubts and remarks about its rows
+	Says       []string         // its rows in words, for tools with unusual units
 }
 
 // The states of a run. The values are printed.

@@ -108,9 +108,13 @@ func (p *test) failWithStatus(t []byte) {
 		return
 	}
 	status, _ := token.Int(m[1])
-	name, meaning := completion.Describe(int(status))
+	name, _ := completion.Describe(int(status))
+	memory := completion.Host
+	if p.gpu != "" {
+		memory = completion.GPU
+	}
 	p.failure = fmt.Sprintf("a work request failed with status %d, %s", status, name)
-	if meaning != "" {
+	if meaning := completion.Explain(int(status), memory); meaning != "" {
 		p.failure += ": " + meaning
 	}
 	p.hasStatus = true

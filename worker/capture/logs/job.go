@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/rdma/completion"
 	"busbw/reports/findingid"
 	"busbw/reports/imports"
 	"busbw/reports/nccllog"
@@ -29,7 +30,7 @@ func ReadJob(text string) (*Job, error) {
 	for line := range section.SplitLines(text) {
 		j.hasLog = j.hasLog || nccllog.IsMessage(line)
 	}
-	j.isJob = j.HasTest || section.ContainsAny(text, []string{"NCCL", "nccl", "torch.distributed"})
+	j.isJob = j.HasTest || section.ContainsAny(text, []string{"NCCL", "nccl", "torch.distributed", "Test CUDA failure", "Test HIP failure"})
 	for i, e := range slices.Backward(j.Errors) {
 		if j.hasLog || j.isJob && e.IsReport {
 			j.errorAt[e.Line] = i
@@ -47,12 +48,25 @@ func (j *Job) Failure(hasSystemOutput bool) *record.Finding {
 	case !j.isJob && (hasSystemOutput || !isReported):
 		return nil
 	case len(j.Errors) > 0:
-		f := messageFinding("", j.Errors[0].Message, record.Fail, nil)
+		f := j.messageFinding("", j.Errors[0].Message, record.Fail, nil)
 		return &f
 	case len(problems) > 0:
 		return &problems[0].Finding
 	}
 	return nil
+}
+
+// RankWarnings gives the warnings in found the rank that busbw import gives them among the causes of the job's failure.
+// What explains a hang that Slurm has ended is a failure.
+func (j *Job) RankWarnings(found []record.Finding) {
+	wasEndedInHang := j.NCCL.Cancelled() && j.HasTest && len(j.Ran) == 0
+	for i := range found {
+		if f := &found[i]; f.Verdict == record.Warn {
+			if f.Rank = j.Warnings[f.ID]; f.Rank == record.ShownCause && wasEndedInHang {
+				f.Verdict = record.Fail
+			}
+		}
+	}
 }
 
 // UnexplainedError returns a failure if a section has an error that ended the job, and found lacks its cause.
@@ -71,15 +85,12 @@ func (j *Job) UnexplainedError(s section.Section, found []record.Finding) []reco
 	if isConsequence || explains(found, message) {
 		return nil
 	}
-	return []record.Finding{messageFinding(s.Node, message, record.Fail, found)}
+	return []record.Finding{j.messageFinding(s.Node, message, record.Fail, found)}
 }
 
 // explains reports whether a failure in found is about a message.
 func explains(found []record.Finding, message string) bool {
-	if _, ok := nccllog.ParseCompletion(message); ok {
-		return hasFailure(found, findingid.PeerLost)
-	}
-	if _, ok := nccllog.ParseCUDAFailure(message); ok && hasFailure(found, findingid.GPUCount) {
+	if c, ok := nccllog.ParseCompletion(message); ok && !completion.IsLocal(c.Status) && hasFailure(found, findingid.PeerLost) {
 		return true
 	}
 	d, ok := nccllog.Diagnose(message)
@@ -188,7 +199,7 @@ func (j *Job) failures(nodesAt map[int][]string, anyFailed bool) (out []record.F
 		}
 	}
 	if len(j.Errors) > 0 && !anyFailed { // its line looks like a heading, or is inside JSON
-		out = append(out, messageFinding("", j.Errors[0].Message, record.Fail, nil))
+		out = append(out, j.messageFinding("", j.Errors[0].Message, record.Fail, nil))
 	}
 	return out
 }

@@ -18,7 +18,7 @@ import (
 var commentLine = lazyregexp.New(`^\s*#`)
 
 // CheckEvents finds asynchronous port events and harmful settings in NCCL's log and in job scripts.
-func CheckEvents(s section.Section) (out []record.Finding) {
+func (j *Job) CheckEvents(s section.Section) (out []record.Finding) {
 	const maxEvents = 64
 	events := map[string]bool{}
 	settings := map[nccllog.Setting]bool{}
@@ -28,24 +28,26 @@ func CheckEvents(s section.Section) (out []record.Finding) {
 			events[event] = true
 			out = append(out, eventFinding(s.Node, event, l))
 		}
-		for _, setting := range nccllog.FindSettings(l) {
-			effect, harmful := nccllog.HarmfulSetting(setting.Name, setting.Value)
-			if !harmful || settings[setting] || !isInEffect(setting.Name, l) {
-				continue
-			}
-			settings[setting] = true
-			f := record.Finding{
-				ID: findingid.NCCLSetting, Node: s.Node, Subject: setting.Name, Verdict: record.Warn,
-				Got: "set to " + setting.Value + ": " + effect, Want: "unset",
-				Evidence: []record.Evidence{{From: "setting", Value: section.Shorten(l)}},
-				Remedy:   "unset it and measure again before you suspect the hardware",
-			}
-			if nccllog.SettingRefuted(setting, byPlugin, network) {
-				f.Verdict, f.Want, f.Remedy = record.NA, "", ""
-				f.Got = "set to " + setting.Value + ": normal with this network plugin"
-			}
-			out = append(out, f)
+	}
+	for setting, line := range nccllog.Settings(s.Lines) {
+		effect, harmful := nccllog.HarmfulSetting(setting.Name, setting.Value)
+		if !harmful || settings[setting] {
+			continue
 		}
+		settings[setting] = true
+		f := record.Finding{
+			ID: findingid.NCCLSetting, Node: s.Node, Subject: setting.Name, Verdict: record.NA, Got: "set to " + setting.Value + ": ",
+			Evidence: []record.Evidence{{From: "setting", Value: section.Shorten(line)}},
+		}
+		switch {
+		case nccllog.SettingRefuted(setting, byPlugin, network):
+			f.Got += "normal with this network plugin"
+		case !j.NCCL.MayDependOn(setting.Name):
+			f.Got += "it cannot have slowed this test"
+		default:
+			f.Verdict, f.Got, f.Want, f.Remedy = record.Warn, f.Got+effect, "unset", "unset it and measure again before you suspect the hardware"
+		}
+		out = append(out, f)
 	}
 	return out
 }
@@ -90,18 +92,6 @@ func eventFinding(node, event, line string) record.Finding {
 	return f
 }
 
-// isInEffect reports whether NCCL logs the variable on this line, or a shell command sets it.
-func isInEffect(name, line string) bool {
-	if commentedSetting.MatchString(line) {
-		return false
-	}
-	return strings.HasPrefix(line, name+"=") || section.ContainsAny(line, []string{name + " set ", " " + name + "=", "\t" + name + "="})
-}
-
-// commentedSetting matches a setting that is commented out in a script. If a command follows it, the # is a root
-// prompt instead.
-var commentedSetting = lazyregexp.New(`^\s*#+\s*(?:export\s+)?NCCL_\w+=\S*\s*(?:#.*)?$`)
-
 // unnamedPeer stands for the peer of a message that names none.
 const unnamedPeer = "an unnamed peer"
 
@@ -114,8 +104,8 @@ type lostPeer struct {
 }
 
 // checkLostPeers finds the peers that other ranks lost. Only a rank's first failed
-// completion is a cause; flush errors follow from it.
-func checkLostPeers(s section.Section) (out []record.Finding) {
+// completion is a cause; flush errors follow from it, and a local error says nothing about the peer.
+func (j *Job) checkLostPeers(s section.Section) (out []record.Finding) {
 	const maxPeers, maxReporters = 1024, 64
 	var peers []*lostPeer
 	byName := map[string]*lostPeer{}
@@ -139,26 +129,27 @@ func checkLostPeers(s section.Section) (out []record.Finding) {
 		if host, peer, ok := nccllog.ParseClosedConnection(l); ok {
 			report(peer, cmp.Or(host, "a rank"), l)
 		}
-		if c, ok := nccllog.ParseCompletion(l); ok && c.Failed() {
+		if c, ok := nccllog.ParseCompletion(l); ok && c.Failed() && !completion.IsLocal(c.Status) {
 			report(cmp.Or(c.Peer, unnamedPeer), cmp.Or(c.Host, "a rank"), l)
 		}
 	}
 	for _, p := range peers {
-		out = append(out, p.finding(s.Node))
+		out = append(out, p.finding(s.Node, j.NCCL))
 	}
 	return out
 }
 
-func (p *lostPeer) finding(node string) record.Finding {
+func (p *lostPeer) finding(node string, log *nccllog.Log) record.Finding {
 	reporters := strings.Join(p.reporters, ", ")
 	f := record.Finding{
 		ID: findingid.PeerLost, Node: node, Subject: p.name, Verdict: record.Fail,
-		Got: reporters + " lost the connection to " + p.name, Want: "every peer responds",
+		Got: reporters + " lost the connection to " + p.name, Want: "every peer responds", Rank: record.LostPeer,
 		Evidence: []record.Evidence{{From: reporters, Value: section.Shorten(p.line)}},
 	}
+	advice := ""
 	if c, ok := nccllog.ParseCompletion(p.line); ok {
 		status, _ := completion.Describe(c.Status)
-		f.Got += fmt.Sprintf(": %s (status %d)", status, c.Status)
+		f.Got, advice = f.Got+fmt.Sprintf(": %s (status %d)", status, c.Status), log.Explain(c).Remedy
 	}
 	switch {
 	case p.name == unnamedPeer:
@@ -171,6 +162,7 @@ func (p *lostPeer) finding(node string) record.Finding {
 	default:
 		f.Remedy = "check this node first: power, kernel log (out of memory, Xid) and processes; the other nodes' errors are consequences"
 	}
+	f.Remedy = strings.Trim(f.Remedy+"; "+advice, "; ")
 	return f
 }
 
@@ -206,7 +198,7 @@ func (j *Job) OtherWarnings(s section.Section, found []record.Finding) (out []re
 			isQuoted(found, s.Lines[w.Line-1]) || isQuoted(found, w.Text)
 	}
 	for _, w := range warnings.Warnings(isAccountedFor) {
-		out = append(out, messageFinding(s.Node, w.Text, record.Warn, found))
+		out = append(out, j.messageFinding(s.Node, w.Text, record.Warn, found))
 	}
 	return out
 }
@@ -216,15 +208,21 @@ func hasFailure(found []record.Finding, id string) bool {
 }
 
 // messageFinding returns a finding about a message of NCCL. It names the usual cause, unless a finding has judged that cause.
-func messageFinding(node, line string, verdict record.Verdict, found []record.Finding) record.Finding {
+func (j *Job) messageFinding(node, line string, verdict record.Verdict, found []record.Finding) record.Finding {
 	f := record.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: verdict,
 		Got: "warning of unknown cause", Want: "no such message", Remedy: nccllog.UnknownRemedy(node),
 		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}}}
 	d, ok := nccllog.Diagnose(line)
-	if ok && !slices.ContainsFunc(found, func(other record.Finding) bool { return isOfCause(other.ID, d.ID) }) {
-		f.Got, f.Remedy = d.What, d.Remedy
-	} else if verdict == record.Fail {
-		f.Got = nccllog.EndedTheJob
+	if c, isCompletion := nccllog.ParseCompletion(line); isCompletion && c.Failed() {
+		d.Cause, ok = j.NCCL.Explain(c), true
+	}
+	switch {
+	case ok && !slices.ContainsFunc(found, func(other record.Finding) bool { return isOfCause(other.ID, d.ID) }):
+		f.Got, f.Remedy, f.Rank = d.What, cmp.Or(d.Remedy, f.Remedy), d.Rank()
+	case verdict == record.Fail && node != "" && strings.Contains(line, "NCCL WARN"): // it says where the job failed
+		f.Got, f.Rank = nccllog.EndedTheJob, record.Clue
+	case verdict == record.Fail:
+		f.Got, f.Rank = nccllog.EndedTheJob, record.Guess
 	}
 	f.Got += ": " + section.Shorten(nccllog.Message(line))
 	return f

@@ -100,9 +100,9 @@ func (j *Job) CheckMessages(s section.Section) []record.Finding {
 // CheckLostPeers finds the peers that other ranks lost.
 func (j *Job) CheckLostPeers(s section.Section) []record.Finding {
 	if s.Mentions("Got completion") { // a failed work request is a fault of the fabric, even if the job recovered
-		return checkLostPeers(s)
+		return j.checkLostPeers(s)
 	}
-	return j.checkWithOutcome(s, checkLostPeers, nccllog.RefutedByResults)
+	return j.checkWithOutcome(s, j.checkLostPeers, nccllog.RefutedByResults)
 }
 
 // CheckAddresses checks the addresses that a job announced to its peers, and the local interfaces to which a

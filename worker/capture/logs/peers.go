@@ -74,15 +74,3 @@ func FollowLostPeers(found []record.Finding, writers []Writer) []record.Finding 
 	}
 	return found
 }
-
-// CausesFirst moves the failures that usually follow from another rank's error to the end. The conclusion names the first.
-func CausesFirst(found []record.Finding) {
-	consequences := []string{findingid.PeerLost, findingid.Hang, findingid.NCCLMessage}
-	order := func(f record.Finding) int {
-		if f.ID == findingid.NCCLMessage && (f.Node == "" || !isFromNCCL(f, "NCCL WARN")) { // it does not say where or why the job failed
-			return len(consequences)
-		}
-		return slices.Index(consequences, f.ID)
-	}
-	slices.SortStableFunc(found, func(a, b record.Finding) int { return order(a) - order(b) })
-}

@@ -15,17 +15,9 @@ import (
 // ParseSettings returns the NCCL variables that are set in a section. The last assignment wins.
 func ParseSettings(s section.Section) map[string]string {
 	set := map[string]string{}
-	for i, l := range s.Lines {
-		if !strings.Contains(l, "NCCL_") || strings.HasPrefix(strings.TrimSpace(l), "#") {
-			continue
-		}
-		if strings.Contains(l, "name:") && i+1 < len(s.Lines) { // Kubernetes puts the value on the next line
-			l += " " + s.Lines[i+1]
-		}
-		for _, setting := range nccllog.FindSettings(l) {
-			if len(set) < section.MaxItems {
-				set[setting.Name] = setting.Value
-			}
+	for setting := range nccllog.Settings(s.Lines) {
+		if len(set) < section.MaxItems {
+			set[setting.Name] = setting.Value
 		}
 	}
 	return set

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/findingid"
+	"busbw/reports/hardware"
 	"busbw/reports/nccllog"
 	"busbw/reports/textio"
 )
@@ -108,8 +110,8 @@ func (h jobHosts) divide(s Section) (out []Section) {
 
 // hostOfMemoryError returns the host for which nccl-tests reports an error of GPU memory on a line, or "".
 func hostOfMemoryError(line string) string {
-	if failure, ok := nccllog.ParseCUDAFailure(line); ok && failure.IsOfMemory() {
-		return failure.Host
+	if e, ok := hardware.CUDAErrorIn(line); ok && e.ID == findingid.GPUMemory {
+		return nccllog.TestHost(line)
 	}
 	return ""
 }

@@ -121,14 +121,9 @@ func SplitLines(text string) iter.Seq[string] {
 
 // Setting returns the last nonempty value that the section gives an NCCL variable, or "".
 func (s Section) Setting(name string) (value string) {
-	for _, l := range s.Lines {
-		if !strings.Contains(l, name) {
-			continue
-		}
-		for _, setting := range nccllog.FindSettings(l) {
-			if setting.Name == name {
-				value = cmp.Or(setting.Value, value)
-			}
+	for setting := range nccllog.Settings(s.Lines) {
+		if setting.Name == name {
+			value = cmp.Or(setting.Value, value)
 		}
 	}
 	return value

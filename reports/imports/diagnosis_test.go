@@ -1,0 +1,168 @@
+package imports
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
+)
+
+// A madeJob is the log of all_reduce_perf with two ranks on each of its hosts.
+type madeJob struct {
+	hosts []string
+	text  string
+}
+
+func jobOn(hosts ...string) madeJob {
+	j := madeJob{hosts: hosts, text: "# Collective test starting: all_reduce_perf\n" +
+		"# nThread 1 nGpus 1 minBytes 1073741824 maxBytes 1073741824 step: 2(factor) warmup iters: 5 iters: 20 validation: 1 graph: 0\n"}
+	for rank := range 2 * len(hosts) {
+		j.text += fmt.Sprintf("#  Rank %d Group 0 Pid %d on %s device %d [0x1b] NVIDIA H200\n", rank, 100+rank, hosts[rank/2], rank%2)
+	}
+	return j
+}
+
+func infoOn(host string, messages ...string) (text string) {
+	for _, m := range messages {
+		text += host + ":100:100 [0] NCCL INFO " + m + "\n"
+	}
+	return text
+}
+
+func (j madeJob) info(messages ...string) madeJob {
+	for _, host := range j.hosts {
+		j.text += infoOn(host, messages...)
+	}
+	return j
+}
+
+func (j madeJob) with(name, value string) madeJob {
+	return j.info("Using network IB", name+" set by environment to "+value)
+}
+
+func (j madeJob) hangs() string {
+	return j.text + "# size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n"
+}
+
+func (j madeJob) fails() string {
+	return j.text + j.hosts[0] + ": Test NCCL failure common.cu:1 'internal error'\n"
+}
+
+func (j madeJob) warns(message string) madeJob {
+	j.text += j.hosts[0] + ":100:100 [0] a.cc:1 NCCL WARN " + message + "\n"
+	return j
+}
+
+func (j madeJob) runs(algbw float64) string {
+	busbw := algbw * (2 - 1/float64(len(j.hosts)))
+	half := fmt.Sprintf(" %.1f %.2f %.2f 0", 1<<30/algbw/1e3, algbw, busbw)
+	return j.hangs() + "1073741824 268435456 float sum -1" + half + half +
+		fmt.Sprintf("\n# Out of bounds values : 0 OK\n# Avg bus bandwidth : %.2f\n", busbw)
+}
+
+// concludeLogs names the logs by their places. If stored, it concludes from their records alone, as from a results file.
+func concludeLogs(t *testing.T, logs []string, stored bool) conclusion.Conclusion {
+	t.Helper()
+	var ends Ends
+	var all []record.Result
+	for i, log := range logs {
+		before := len(all)
+		text, err := Read(strings.NewReader(log), fmt.Sprint(i, ".log"), func(r record.Result) error { all = append(all, r); return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !stored {
+			ends.Add(text)
+			continue
+		}
+		text.Annotate(all[before:])
+		for k := before; k < len(all); k++ {
+			ends.addStored(&all[k])
+		}
+	}
+	return ends.Conclude(all)
+}
+
+type stepCase struct {
+	logs        []string
+	step, never string
+}
+
+func stepCases() map[string]stepCase {
+	const (
+		timeLimit = "slurmstepd: error: *** STEP 1.0 ON a CANCELLED AT 2026-01-01T10:00:00 DUE TO TIME LIMIT ***\n"
+		noShm     = "Error while creating shared memory segment /dev/shm/nccl-1"
+		noNVLS    = "Failed to bind NVLink SHARP (NVLS) Multicast memory"
+	)
+	one, two := jobOn("a"), jobOn("a", "b")
+	bridge, noP2P := two.info("Bootstrap : Using docker0:172.17.0.1<0>"), one.with("NCCL_P2P_DISABLE", "1")
+	node := func(host string, messages ...string) string {
+		return infoOn(host, append(messages, "Using network IB")...)
+	}
+	const failure = "ncclInternalError: Internal check failed.\n"
+	type logs = []string
+	return map[string]stepCase{
+		"a known error, then a guess":    {logs{one.fails(), one.warns(noShm).fails()}, "--shm-size", "selftest"},
+		"a known error, then evidence":   {logs{bridge.warns(noShm).fails()}, "--shm-size", "IFNAME"},
+		"evidence, then a guess":         {logs{two.fails(), bridge.fails()}, "reachable interface", "selftest"},
+		"a hang that Slurm ends":         {logs{bridge.hangs() + timeLimit}, "reachable interface", "enough time"},
+		"a bridge on one node":           {logs{one.info("Bootstrap : Using docker0:172.17.0.1<0>").fails()}, "selftest", "interface"},
+		"an error of CUDA":               {logs{one.text + "a: Test CUDA failure c.cu:1 'CUDA driver is a stub library'\n"}, "stubs", "selftest"},
+		"a local error in GPU memory":    {logs{two.warns("NET/IB : Got completion with error 4, opcode 0").fails()}, "ACS", "lkey"},
+		"a hang without peer access":     {logs{one.hangs(), noP2P.hangs()}, "selftest", "NCCL_P2P_DISABLE"},
+		"a pass without peer access":     {logs{one.hangs(), noP2P.runs(9)}, "turn off ACS", "try 2 ranks"},
+		"a pass on other hosts":          {logs{one.hangs(), jobOn("z").with("NCCL_P2P_DISABLE", "1").runs(9)}, "try 2 ranks", "passed"},
+		"a pass with any setting":        {logs{two.fails(), two.with("NCCL_ANY", "7").runs(9)}, "passed with NCCL_ANY=7", "selftest"},
+		"a pass without a setting":       {logs{two.with("NCCL_ANY", "7").hangs(), two.runs(9)}, "passed with NCCL_ANY unset", "suspect"},
+		"also a pass without the change": {logs{two.fails(), two.runs(9), two.with("NCCL_ANY", "7").runs(9)}, "selftest", "NCCL_ANY"},
+		"another version": {
+			logs{two.info("NCCL version 2.26.2").hangs(), two.info("NCCL version 2.27.3").runs(9)}, "passed with NCCL 2.27.3", "suspect"},
+		"a known error and its workaround": {
+			logs{one.warns(noNVLS).fails(), one.with("NCCL_NVLS_ENABLE", "0").runs(9)}, "fabric manager", "NCCL_NVLS_ENABLE"},
+		"a debug log is there":   {logs{one.fails(), one.info("Using network IB").hangs()}, "selftest", "NCCL_DEBUG"},
+		"just slow":              {logs{two.runs(74), two.with("NCCL_ANY", "7").runs(100)}, "as fast with NCCL_ANY=7", "unset"},
+		"not quite slow":         {logs{two.runs(76), two.with("NCCL_ANY", "7").runs(100)}, "", "NCCL_ANY"},
+		"a harmful setting":      {logs{noP2P.runs(9), one.runs(9)}, "unset it", "as fast"},
+		"as slow without it":     {logs{noP2P.runs(9), one.info("Using network IB").runs(9)}, "", "unset"},
+		"no network in the test": {logs{one.with("NCCL_IB_DISABLE", "1").runs(9), one.runs(90)}, "", "unset"},
+		"versions of the nodes":  {logs{node("a", "NCCL version 2.14.3") + failure, node("b", "NCCL version 2.19.3")}, "2.14.3 on a", "selftest"},
+		"a setting on one node":  {logs{node("a", "NCCL_ANY set by environment to 7"), node("b") + failure}, "NCCL_ANY=7 on a", "selftest"},
+		"jobs on separate nodes": {logs{one.info("NCCL version 2.14.3").fails(), jobOn("z").info("NCCL version 2.19.3").runs(9)}, "selftest", "2.1"},
+	}
+}
+
+func TestStepFollowsFromAllLogs(t *testing.T) {
+	for name, c := range stepCases() {
+		if next := concludeLogs(t, c.logs, false).Next; !strings.Contains(next, c.step) || strings.Contains(next, c.never) {
+			t.Errorf("%s: %q, expected %q and not %q", name, next, c.step, c.never)
+		}
+	}
+}
+
+// Neither the order of the logs nor storing their results changes the step.
+func TestStepIgnoresTheOrderOfLogs(t *testing.T) {
+	var pool []string
+	for _, c := range stepCases() {
+		pool = append(pool, c.logs...)
+	}
+	pool = slices.Compact(slices.Sorted(slices.Values(pool)))
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var logs []string
+		for _, i := range random.Perm(len(pool))[:2+random.IntN(4)] {
+			logs = append(logs, pool[i])
+		}
+		want := concludeLogs(t, logs, false).Next
+		haveRecords := !slices.ContainsFunc(logs, func(log string) bool { return !strings.HasPrefix(log, "#") })
+		for round := range 4 {
+			random.Shuffle(len(logs), func(a, b int) { logs[a], logs[b] = logs[b], logs[a] })
+			if got := concludeLogs(t, logs, haveRecords && round == 0).Next; got != want {
+				t.Errorf("seed %d, round %d: %q, but %q in another order", seed, round, got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,205 @@
+package imports
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/reports/conclusion"
+	"busbw/reports/nccllog"
+	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
+)
+
+// This file compares the jobs that ran on the same hosts. Nothing in it depends on their order, and no step on their names.
+
+// slowShare is the share of a like job's speed below which a job counts as slow. As in package curve, noise is well below a quarter.
+const slowShare = 0.75
+
+// A trial is one run of a test on NCCL.
+type trial struct {
+	*record.Result // at its largest size
+	setup          ncclpath.Setup
+	hosts          string
+	seconds        map[int64]float64 // the best time of each size
+	failed, passed bool              // neither, if it has wrong data or lacks a size
+}
+
+// trialsOf returns the runs that name their hosts.
+func trialsOf(results []record.Result) (trials []*trial) {
+	tests := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool {
+		return r.IsOfRunOrImport() && (r.OnNCCL() || r.Engine == record.RCCLEngine) && len(r.Hosts) > 0
+	})
+	type key struct{ run, op, scope, dtype string }
+	for _, run := range sliceutil.GroupBy(tests, func(r *record.Result) key { return key{r.Run, r.Op, r.Scope, r.Dtype} }) {
+		t := &trial{Result: run[0], seconds: map[int64]float64{}, passed: true}
+		for _, r := range run {
+			hasCrashed := r.Stated != nil && (r.Error != "" || r.Stated.Crash != "" || r.Stated.Cut)
+			t.failed = t.failed || hasCrashed || r.ErrorKind == record.ErrorHang
+			t.passed = t.passed && !t.failed && r.Error == "" && !r.HasWrongData()
+			if r.Bytes > t.Bytes {
+				t.Result = r
+			}
+			if len(r.Seconds) > 0 {
+				t.seconds[r.Bytes] = min(r.Seconds[0], cmp.Or(t.seconds[r.Bytes], r.Seconds[0]))
+			}
+		}
+		t.setup, t.hosts = ncclpath.SetupOf(t.Result), strings.Join(slices.Sorted(slices.Values(t.Hosts)), " ")
+		trials = append(trials, t)
+	}
+	return trials
+}
+
+// isLike reports whether two trials are of one test on the same hosts. One that failed early may not show all of that.
+func (t *trial) isLike(o *trial) bool {
+	agree := func(a, b, unknown string) bool { return a == b || a == unknown || b == unknown }
+	return t.hosts == o.hosts && t.Ranks == o.Ranks && t.Groups == o.Groups && t.GraphLaunches == o.GraphLaunches &&
+		agree(t.Op, o.Op, record.UnknownOp) && agree(t.Dtype, o.Dtype, "")
+}
+
+// showsSettings reports whether a variable that the trial does not show was probably unset.
+func (t *trial) showsSettings() bool {
+	return t.setup[ncclpath.NetworkPlugin] != "" || t.Effective[record.NCCLTransports] != ""
+}
+
+// A contrast is a bad trial, a like one that did better, and what differs between them.
+type contrast struct {
+	bad, good *trial
+	names     []string
+	speedup   float64 // 0 if the bad one failed
+}
+
+// contrastOf returns false unless good is like bad, and did better.
+func contrastOf(bad, good *trial) (c contrast, ok bool) {
+	c = contrast{bad: bad, good: good}
+	switch {
+	case !good.passed || !bad.isLike(good):
+		return c, false
+	case bad.failed:
+		c.names = bad.setup.Differences(good.setup)
+		failedAtNextSize := bad.Error == "" && bad.Stated != nil && bad.Stated.Cut && bad.Bytes < bad.Stated.MaxBytes
+		return c, good.Bytes > bad.Bytes || good.Bytes == bad.Bytes && !failedAtNextSize
+	}
+	size := min(bad.Bytes, good.Bytes)
+	areComparable := bad.passed && bad.IsImported() && good.IsImported() && bad.Mode == good.Mode // busbw's own have sweep and compare
+	if !areComparable || good.seconds[size] == 0 || good.seconds[size] >= slowShare*bad.seconds[size] {
+		return c, false
+	}
+	c.names = sliceutil.Filter(bad.setup.Differences(good.setup), ncclpath.TestOf(bad.Result).DependsOn)
+	c.speedup = bad.seconds[size] / good.seconds[size]
+	return c, true
+}
+
+// findContrast returns the smallest difference that made a failed or slow trial good. A setup that was both good and bad shows nothing.
+func findContrast(trials []*trial, afterFailure bool) (best contrast, ok bool) {
+	const maxTrials = 256 // of one set of hosts, because all pairs are compared
+	var all []contrast
+	for _, group := range sliceutil.GroupBy(trials, func(t *trial) string { return t.hosts }) {
+		if len(group) > maxTrials {
+			continue
+		}
+		var found []contrast
+		varies := map[*trial]bool{}
+		for _, bad := range group {
+			for _, good := range group {
+				if c, ok := contrastOf(bad, good); ok && bad.failed == afterFailure {
+					found = append(found, c)
+					varies[bad], varies[good] = varies[bad] || c.names == nil, varies[good] || c.names == nil
+				}
+			}
+		}
+		all = append(all, sliceutil.Filter(found, func(c contrast) bool { return !varies[c.bad] && !varies[c.good] })...)
+	}
+	if len(all) == 0 {
+		return best, false
+	}
+	return slices.MinFunc(all, func(a, b contrast) int {
+		return cmp.Or(len(a.names)-len(b.names), cmp.Compare(b.speedup, a.speedup), cmp.Compare(a.describe(a.good), b.describe(b.good)),
+			cmp.Compare(a.bad.Run+a.good.Run, b.bad.Run+b.good.Run))
+	}), true
+}
+
+// describe lists the values that one of the two trials has.
+func (c contrast) describe(t *trial) string {
+	const maxNamed = 6
+	return textfmt.List(sliceutil.Map(c.names, t.setup.Describe), maxNamed)
+}
+
+// finding returns the contrast as a cause.
+func (c contrast) finding() record.Finding {
+	outcome := "passed"
+	if c.speedup > 0 {
+		outcome = fmt.Sprintf("was %.1f times as fast", c.speedup)
+	}
+	const maxName = 200
+	f := record.Finding{Got: fmt.Sprintf(
+		"on the same hosts, the test %s with %s (%s) instead of %s (%s), as far as the inputs show", outcome,
+		c.describe(c.good), textfmt.Sanitize(c.good.Run, maxName), c.describe(c.bad), textfmt.Sanitize(c.bad.Run, maxName))}
+	avoidsFastPath := slices.ContainsFunc(c.names, func(name string) bool {
+		_, harmful := nccllog.HarmfulSetting(name, c.good.setup[name])
+		return harmful
+	})
+	f.Remedy = "the test " + outcome + " with " + c.describe(c.good)
+	switch {
+	case len(c.names) > 1:
+		f.Remedy += ": change one of these at a time to find the one that matters"
+	case !avoidsFastPath:
+		f.Remedy += ": use that in your jobs"
+	case c.names[0] == record.P2PDisableName || c.names[0] == record.P2PLevelName:
+		f.Remedy += ", so " + conclusion.PeerSettings{}.Repair()
+	default:
+		f.Remedy += ", so the fault is in what that setting avoids: run " + nextCheck
+	}
+	return f
+}
+
+// triedWithout returns the harmful variables for which each trial that has them has a like one without them.
+func triedWithout(trials []*trial) (names []string) {
+	with := map[string][]*trial{}
+	for _, t := range trials {
+		for name, value := range t.setup {
+			if _, harmful := nccllog.HarmfulSetting(name, value); harmful {
+				with[name] = append(with[name], t)
+			}
+		}
+	}
+	for name, own := range with {
+		without := sliceutil.Filter(trials, func(t *trial) bool { return t.setup[name] == "" && t.showsSettings() })
+		if sliceutil.All(own, func(t *trial) bool { return slices.ContainsFunc(without, t.isLike) }) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// withoutTried removes the parts of a remedy that propose a setting which has been tried on the hosts of the failed trials.
+// It returns "" if the first part does.
+func withoutTried(remedy string, trials []*trial) string {
+	hasFailed := map[string]bool{}
+	for _, t := range trials {
+		hasFailed[t.hosts] = hasFailed[t.hosts] || t.failed
+	}
+	var tried []string
+	for _, t := range trials {
+		if !hasFailed[t.hosts] {
+			continue
+		}
+		for name := range t.setup {
+			tried = append(tried, t.setup.Describe(name))
+		}
+		if t.failed && t.showsSettings() {
+			tried = append(tried, nccllog.Debug)
+		}
+	}
+	isTried := func(part string) bool {
+		return slices.ContainsFunc(strings.Fields(part), func(word string) bool { return slices.Contains(tried, strings.Trim(word, ",")) })
+	}
+	parts := strings.Split(remedy, "; ")
+	if isTried(parts[0]) {
+		return ""
+	}
+	return strings.Join(slices.DeleteFunc(parts, isTried), "; ")
+}

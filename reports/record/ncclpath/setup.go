@@ -1,0 +1,133 @@
+package ncclpath
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"busbw/collectives"
+	"busbw/reports/hardware"
+	"busbw/reports/record"
+	"busbw/reports/textfmt"
+)
+
+// Setup holds the settings, versions and plugins that a job or one of its hosts shows, by their printed names.
+type Setup map[string]string
+
+// The names that are not those of variables.
+const (
+	Library       = "NCCL"
+	Driver        = "CUDA driver"
+	OFIPlugin     = "aws-ofi-nccl"
+	NetworkPlugin = "network plugin"
+	Provider      = "libfabric provider"
+	Tuner         = "tuner plugin"
+)
+
+// IsVariable reports whether a variable belongs to NCCL, RCCL or libfabric.
+func IsVariable(name string) bool {
+	family, _, ok := strings.Cut(strings.TrimPrefix(name, "OFI_"), "_")
+	return len(name) <= 64 && ok && (family == "NCCL" || family == "RCCL" || family == "FI")
+}
+
+func hasPrefix(name string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// Set records a value, unless it is empty, only affects the output, or is different in each launch.
+func (s Setup) Set(name, value string) {
+	isOfOutput := hasPrefix(name, "NCCL_DEBUG", "FI_LOG", "NCCL_TESTS_MIN_BW") || strings.HasSuffix(name, "_DUMP_FILE")
+	isOfLaunch := hasPrefix(name, "NCCL_COMM_ID", "NCCL_HOSTID", "NCCL_RAS_ADDR") || strings.HasPrefix(value, "/proc/self/fd/")
+	if value != "" && !isOfOutput && !isOfLaunch {
+		s[name] = value
+	}
+}
+
+// SetupOf returns what a result shows.
+func SetupOf(r *record.Result) Setup {
+	s := Setup{}
+	for _, entries := range []map[string]string{r.Config, r.Effective} {
+		for name, value := range entries {
+			if IsVariable(name) {
+				s.Set(name, value)
+			}
+		}
+	}
+	s.Set(Library, cmp.Or(r.Effective[record.NCCLVersion], r.Config[record.ImportedNCCLVersion], r.Config["rccl_version"]))
+	s.Set("nccl-tests", r.Config["nccl_tests"])
+	s.Set(OFIPlugin, r.Config["aws_ofi_nccl_version"])
+	s.Set(Driver, r.Effective[record.CUDADriver])
+	s.Set(NetworkPlugin, r.Effective[record.NCCLNetwork])
+	s.Set(Provider, r.Effective[record.LibfabricProvider])
+	s.Set(Tuner, r.Effective[record.NCCLTuner])
+	return s
+}
+
+// Differences returns the names whose values differ, in order. A version or plugin counts only if both show it.
+func (s Setup) Differences(other Setup) (names []string) {
+	all := maps.Clone(s)
+	maps.Copy(all, other)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		a, b := s[name], other[name]
+		isEqual := strings.HasPrefix(a+"+", b+"+") || strings.HasPrefix(b+"+", a+"+") // 2.21.5 is 2.21.5+cuda12.4
+		if !isEqual && (IsVariable(name) || a != "" && b != "") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Describe returns "NCCL_ALGO=Ring", "NCCL_ALGO unset" or "NCCL 2.21.5".
+func (s Setup) Describe(name string) string {
+	const maxValue = 100
+	switch value := textfmt.Sanitize(s[name], maxValue); {
+	case value == "":
+		return name + " unset"
+	case IsVariable(name):
+		return name + "=" + value
+	default:
+		return name + " " + value
+	}
+}
+
+// Test is what decides which settings matter to a test. Zero values are unknown.
+type Test struct {
+	Op, GPU      string
+	Nodes, Ranks int
+}
+
+// TestOf returns the test of a result.
+func TestOf(r *record.Result) Test {
+	t := Test{Op: r.Op, GPU: r.GPUModelName(), Nodes: r.Nodes, Ranks: r.TotalRanks()}
+	if r.Nodes == 1 && strings.Contains(r.Link, "net/") { // containers on several nodes may have one name
+		t.Nodes = 0
+	}
+	return t
+}
+
+// DependsOn reports whether an entry of a Setup can change the speed of the test.
+func (t Test) DependsOn(name string) bool {
+	gpu := hardware.GPUOf(t.GPU)
+	hasLocalPeers := t.Ranks == 0 || t.Ranks != t.Nodes || gpu.Form == hardware.Rack
+	switch {
+	case t.Ranks == 1:
+		return false
+	case hasPrefix(name, "NCCL_NET_GDR") && gpu.Has(hardware.NoGPUDirect):
+		return false
+	case hasPrefix(name, "NCCL_IB_", "NCCL_NET", "NCCL_SOCKET_", "NCCL_NSOCKS", "NCCL_CROSS_NIC", "FI_", "OFI_", NetworkPlugin, OFIPlugin,
+		Provider):
+		return t.Nodes != 1
+	case hasPrefix(name, "NCCL_NVLS"):
+		op, err := collectives.ParseOp(t.Op)
+		hasNVLSAlgorithm := err != nil || op == collectives.AllReduce || op == collectives.AllGather || op == collectives.ReduceScatter
+		mayHaveNVLS := !gpu.IsListed() || (gpu.Family == hardware.Hopper || gpu.Family == hardware.Blackwell) &&
+			gpu.Form != hardware.BridgedCard
+		return hasLocalPeers && hasNVLSAlgorithm && mayHaveNVLS
+	case name == "NCCL_SHM_DISABLE":
+		return hasLocalPeers && !gpu.IsModule()
+	case name == record.P2PDisableName, name == record.P2PLevelName:
+		return hasLocalPeers
+	}
+	return true
+}
