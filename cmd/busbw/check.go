@@ -21,10 +21,11 @@ import (
 	"busbw/rdma"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
-	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
+	"busbw/reports/textio"
 	"busbw/worker/agent"
 	"busbw/worker/capture"
 	"busbw/worker/check"
@@ -78,10 +79,11 @@ a line "==> NAME <==" begins the output of a node.`,
   busbw check --all --watch 10s                # every finding; counters over ten seconds
   busbw check --root /mnt/node7 --format json  # a copy of /sys, /proc and /etc of another machine
   ibstat | busbw check --from -
-  busbw check --from node1.txt,node2.txt --format junit
+  busbw check --from nodes/*.txt --format junit
   busbw check --ssh 'gpu-[01-16]'`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: furtherFiles("from"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.from = append(f.from, args...)
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
 			}
@@ -151,17 +153,22 @@ func (f *checkFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.Context().Err(); err != nil && f.format != fmtutil.TableFormat {
+	return f.show(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr(), found)
+}
+
+// show writes the findings, and returns the error that sets the exit status.
+func (f *checkFlags) show(ctx context.Context, out, errs io.Writer, found []record.Finding) error {
+	if err := ctx.Err(); err != nil && f.format != fmtutil.TableFormat {
 		return err // a program would take the checks that have finished for all
 	}
-	if err := f.formats().Write(cmd.OutOrStdout(), f.format, found); err != nil {
+	if err := f.formats().Write(out, f.format, found); err != nil {
 		return err
 	}
 	hasConclusion := f.format == fmtutil.TableFormat || f.format == fmtutil.JSONFormat
 	if what := f.unjudged(found); what != "" && !hasConclusion {
-		fmt.Fprintf(cmd.ErrOrStderr(), "busbw: %s: %s\n", conclusion.UnjudgedLabel, what)
+		fmt.Fprintf(errs, "busbw: %s: %s\n", conclusion.UnjudgedLabel, what)
 	}
-	if err := cmd.Context().Err(); err != nil {
+	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("interrupted: only the checks that had finished are shown: %w", err)
 	}
 	if record.Worst(found) == record.Fail {
@@ -255,8 +262,18 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 
 // checkCaptures checks the saved output in --from.
 func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Finding, error) {
-	warn(errs, inputs.LeftOutOfTrees(f.from))
-	return capture.CheckFiles(f.from, capture.CheckOptions{
-		Stdin: stdin, Gbps: f.rate, Judge: f.judge, Warn: func(warnings []string) { warn(errs, warnings) },
-	})
+	tree, err := findFrom(errs, f.from, stdin)
+	if err != nil {
+		return nil, err
+	}
+	read := func(source textio.Source) capture.File { return capture.ReadFile(source, f.rate) }
+	return f.judgeCaptures(errs, tree.Name, sliceutil.Map(slices.Concat(tree.Files, tree.Archives), read)) // an archive may hide a fault
+}
+
+// judgeCaptures judges saved output. name stands for all files in errors.
+func (f *checkFlags) judgeCaptures(errs io.Writer, name string, files []capture.File) ([]record.Finding, error) {
+	for i := range files {
+		warn(errs, files[i].Warnings)
+	}
+	return capture.CheckFiles(files, capture.CheckOptions{Name: name, Gbps: f.rate, Judge: f.judge})
 }

@@ -14,15 +14,19 @@ import (
 	"busbw/worker/node"
 )
 
-// loadProfile reads --profile. The rate of its ports is the default of --rate.
-func (f *checkFlags) loadProfile(errs io.Writer) (err error) {
-	if f.loadedProfile, err = f.profile.load(errs); f.loadedProfile == nil {
-		return err
+// loadProfile reads --profile.
+func (f *checkFlags) loadProfile(errs io.Writer) error {
+	p, err := f.profile.load(errs)
+	f.setProfile(p)
+	return err
+}
+
+// setProfile makes the rate of the profile's ports the default of --rate. p may be nil.
+func (f *checkFlags) setProfile(p *profile.Profile) {
+	f.loadedProfile = p
+	if p != nil && p.NICs != nil {
+		f.rate = cmp.Or(f.rate, p.NICs.Gbps)
 	}
-	if nics := f.loadedProfile.NICs; nics != nil {
-		f.rate = cmp.Or(f.rate, nics.Gbps)
-	}
-	return nil
 }
 
 // unjudgedInCaptures returns what a profile or --network asks for, and saved output cannot show.

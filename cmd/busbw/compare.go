@@ -30,7 +30,7 @@ func compareCommand() *cobra.Command {
 		Short: "Compare results and report which differences are significant",
 		Long: `Compare results size by size. A is the baseline; B, C, … are variants.
 Each is a results file or a directory of them (from busbw run, sweep, plan or
-import), or a log that busbw import reads. "label=FILE" names an input, FILE#2 is
+import), or a log that busbw report reads. "label=FILE" names an input, FILE#2 is
 the second run in a file, and "-" is standard input.
 
 Each launch is one sample (busbw run --launches 10), because the iterations of a

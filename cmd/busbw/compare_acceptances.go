@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/sliceutil"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -46,14 +46,15 @@ func (f *compareFlags) readAcceptances(errs io.Writer, args []string) (*acceptan
 	}
 	inputs.MakeLabelsUnique(labelled, pair.dirs)
 	for i, dir := range pair.dirs {
-		report, results, warnings, err := inputs.ReadAcceptance(dir)
-		warn(errs, warnings)
-		if errors.Is(err, inputs.ErrNoAcceptance) {
+		set, err := inputs.Read([]string{dir}, inputs.Options{})
+		if len(set.Attachments.Accepted) == 0 { // the report of another command; they are then read as any results
 			return nil, nil
-		} else if err != nil {
+		}
+		warn(errs, set.Warnings)
+		if err != nil {
 			return nil, err
 		}
-		pair.reports = append(pair.reports, diff.Side{Label: labelled[i].Label, Report: report, Results: results})
+		pair.reports = append(pair.reports, diff.Side{Label: labelled[i].Label, Report: set.Attachments.Accepted[0], Results: set.Results})
 	}
 	return &pair, nil
 }
@@ -78,7 +79,7 @@ func (f *compareFlags) compareAcceptances(out, errs io.Writer, pair *acceptanceP
 		return failGate(errs, gate, "tests failed to run in "+textfmt.SanitizeCell(pair.reports[1].Label))
 	case f.failIf != "":
 		return fmt.Errorf("--fail-if: %w; for a gate, accept with the profile that this prints: busbw profile learn %s",
-			diff.ErrOneSample, textfmt.ShellQuote(filepath.Join(pair.dirs[0], "results.jsonl.zst")))
+			diff.ErrOneSample, textfmt.ShellQuote(filepath.Join(pair.dirs[0], store.AcceptanceResults)))
 	case !c.HasCommonTests():
 		return fmt.Errorf("%w: no test has a result in both acceptances", compare.ErrNothingInCommon)
 	}

@@ -65,14 +65,14 @@ func TestStoredAcceptanceShowsItsScreen(t *testing.T) {
 	dir := t.TempDir()
 	screen := acceptInto(t, withBadCable(6), dir)
 	var shown strings.Builder
-	if status := statusOf(showAcceptance(&shown, io.Discard, dir)); status != exitFound || shown.String() != screen {
+	if status := statusOf(renderFiles(&shown, io.Discard, []string{dir}, "table", false)); status != exitFound || shown.String() != screen {
 		t.Errorf("exit %d and\n%s\nbut the acceptance printed\n%s", status, &shown, screen)
 	}
 
 	// Release 0.7 stored no screen. Only the words of a cause differ.
 	editReport(t, dir, func(report map[string]any) { delete(report, "screen") })
 	shown.Reset()
-	status := statusOf(showAcceptance(&shown, io.Discard, dir))
+	status := statusOf(renderFiles(&shown, io.Discard, []string{dir}, "table", false))
 	cause := regexp.MustCompile(`(?s)\nfail +gpu005 mlx5_2.*cable.*\n +fix: `)
 	if status != exitFound || !cause.MatchString(screen) || cause.ReplaceAllString(shown.String(), "") != cause.ReplaceAllString(screen, "") {
 		t.Errorf("without a stored screen, exit %d and\n%s\nbut the acceptance printed\n%s", status, &shown, screen)

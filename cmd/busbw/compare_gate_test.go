@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
 )
@@ -262,7 +262,7 @@ func TestNightlyGateOnImportedLogs(t *testing.T) {
 			text += n.log(random)
 		}
 		clitest.WriteFile(t, "nccl.log", text)
-		loaded, err := imports.Load("nccl.log")
+		loaded, err := inputs.Read([]string{"nccl.log"}, inputs.Options{})
 		var lines bytes.Buffer
 		for _, r := range loaded.Results {
 			err = errors.Join(err, json.NewEncoder(&lines).Encode(r))

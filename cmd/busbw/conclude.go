@@ -36,6 +36,11 @@ type concludedError struct{ error }
 
 func (e concludedError) Unwrap() error { return e.error }
 
+func isConcluded(err error) bool {
+	_, is := errors.AsType[concludedError](err)
+	return is
+}
+
 // writeConclusion ends the output of a command. Formats for programs have no place for it, so there what went wrong or
 // was not judged goes to errs.
 func writeConclusion(out, errs io.Writer, format string, c *conclusion.Conclusion) error {

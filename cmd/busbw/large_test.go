@@ -21,6 +21,7 @@ import (
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -148,7 +149,11 @@ func TestLargeAcceptance(t *testing.T) {
 	}
 	logCost(t, "report")
 	isWhole := func(table *pairs.Table) bool { return len(table.Nodes) == nodes }
-	if in, err := parse.Files([]string{dir}, nil); err != nil || !slices.ContainsFunc(in.Tables, isWhole) {
+	tree, err := inputs.Find([]string{dir}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if in, err := parse.Files(dir, tree.Files); err != nil || !slices.ContainsFunc(in.Tables, isWhole) {
 		t.Errorf("pairs --from lacks the test of all nodes: %v", err)
 	}
 	logCost(t, "pairs --from")

@@ -40,7 +40,7 @@ func TestEachCommandNamesWhatItLeavesOut(t *testing.T) {
 		"compare ACCEPTANCE RELEASE/acceptance":  "(below) (linked) (nccl.log)",
 		"report ACCEPTANCE":                      "(below) (linked) (nccl.log)",
 		"results show SWEEP":                     "(below) (linked) (nccl.log)",
-		"map --from LOGS":                        "(below) (linked)",
+		"map --from LOGS":                        "(linked)",
 		"pairs --from LOGS":                      "(linked)",
 		"check --from LOGS":                      "(linked)",
 		"topo --from LOGS":                       "(linked)",

@@ -130,7 +130,7 @@ Run "busbw help COMMAND" for details, and "busbw help nccl-variables" for the va
   busbw accept --ssh 'gpu-[01-16]' --profile hgx-h100-ndr
   busbw sweep --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree
   busbw plan --profile hgx-h100-ndr --nodes 16,64,512  # predict larger clusters
-  busbw import --profile hgx-h100-ndr all_reduce.log   # judge a log of nccl-tests`,
+  busbw report --profile hgx-h100-ndr all_reduce.log   # judge a log of nccl-tests`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noArgs,

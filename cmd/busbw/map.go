@@ -18,10 +18,8 @@ import (
 	"busbw/reports/atomicfile"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
-	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/store"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 	"busbw/worker/capture"
@@ -75,8 +73,9 @@ cable that similar nodes have. A change since the previous map does not affect i
 node that has gone is reported as changed, and only once.`,
 		Example: `  ibnetdiscover > fabric.txt && busbw map --from fabric.txt --ssh 'gpu-[01-16]'
   busbw map --from lldp/ --format html > map.html   # one file per node, named after it`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: furtherFiles("from"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			f.from = append(f.from, args...)
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
 			}
@@ -223,32 +222,43 @@ func copyFile(w io.Writer, name string) error {
 	return err
 }
 
-// namedText is a file's content and its name without the extension.
+// namedText is a file's content, and the name of its node and device.
 type namedText struct{ name, text string }
 
-// readTexts reads files, and every file in directories.
-func readTexts(names []string, errs io.Writer) (out []namedText, err error) {
-	for _, name := range names {
-		files := []string{name}
-		if info, err := os.Stat(name); err == nil && info.IsDir() {
-			dir, err := store.ReadDirectory(name)
-			if err != nil {
-				return nil, err
-			}
-			warn(errs, inputs.LeftOut(name))
-			files = dir.Others
+// readTexts reads the files of --from.
+func readTexts(args []string, errs io.Writer) (out []namedText, err error) {
+	tree, err := findFrom(errs, args, os.Stdin)
+	if err != nil {
+		return nil, err
+	}
+	namesakes := map[string]int{}
+	for _, file := range tree.Files {
+		namesakes[filepath.Base(file.Path)]++
+	}
+	for _, file := range tree.Files {
+		in, err := file.Open()
+		if err != nil {
+			return nil, err
 		}
-		for _, file := range files {
-			text, warnings, err := textio.ReadNames(file, capture.MaxBytes)
-			warn(errs, warnings)
-			if err != nil {
-				return nil, err
-			}
-			base := filepath.Base(file)
-			out = append(out, namedText{strings.TrimSuffix(base, filepath.Ext(base)), string(text)})
+		text, err := in.All(capture.MaxBytes)
+		warn(errs, in.TakeWarnings())
+		if err := errors.Join(err, in.Close()); err != nil {
+			return nil, err
 		}
+		out = append(out, namedText{nameOfText(file.Path, namesakes[filepath.Base(file.Path)] > 1), string(text)})
 	}
 	return out, nil
+}
+
+// nameOfText returns the name of a file without its extension. If other directories have a file of that name too, as with
+// gpu01/lldp.txt, the directory is the node, unless the file has a number as nodes do.
+func nameOfText(path string, isCommon bool) string {
+	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+	node, device := capture.SplitFileName(name)
+	if !isCommon || strings.ContainsAny(node, "0123456789") {
+		return name
+	}
+	return strings.TrimSuffix(filepath.Base(filepath.Dir(path))+"-"+device, "-")
 }
 
 // show prints the map, its changes and its findings. unused names the inputs that added nothing.

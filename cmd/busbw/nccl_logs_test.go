@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/reports/findingid"
 	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
 )
@@ -175,11 +176,11 @@ const logColumns = "#  size  count  type  redop  root  time  algbw  busbw  #wron
 
 func loadLog(t *testing.T, text string) imports.Loaded {
 	t.Helper()
-	l, err := imports.Load(writeLog(t, text))
-	if err != nil {
+	set, err := inputs.Read([]string{writeLog(t, text)}, inputs.Options{})
+	if err != nil && !errors.Is(err, inputs.ErrNoResults) {
 		t.Fatal(err)
 	}
-	return l
+	return set.Loaded
 }
 
 func TestImportReadsInterruptedRowsAndTrailingColumns(t *testing.T) {

@@ -20,8 +20,10 @@ import (
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/settings"
 	"busbw/coordinator/verdict"
+	"busbw/reports/conclusion"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // pairFlags are the flags of busbw pairs.
@@ -73,12 +75,7 @@ or an incomplete run); 2 usage error; 3 something is slow, or a node was lost.`,
   busbw pairs --from results/20261130-101500-3f2a.jsonl.zst --format json
   busbw pairs --from table.txt
   busbw pairs --from logs/                      # nccl-tests logs, one per pair`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 && f.from == "" {
-				return usageError{fmt.Errorf("busbw pairs takes no arguments: pass files with --from")}
-			}
-			return nil
-		},
+		Args: furtherFiles("from"),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
@@ -92,9 +89,7 @@ or an incomplete run); 2 usage error; 3 something is slow, or a node was lost.`,
 			f.StrictBudget = cmd.Flags().Changed("budget")
 			f.invocation, f.isGiven = invocation(cmd, f.targetFlags()), cmd.Flags().Changed
 			if f.from != "" {
-				files := append([]string{f.from}, args...)
-				warn(cmd.ErrOrStderr(), inputs.LeftOutOfTrees(files))
-				return f.judge(files, cmd.InOrStdin(), cmd.OutOrStdout())
+				return f.judge(append([]string{f.from}, args...), cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 			}
 			return f.run(cmd.Context(), cmd.OutOrStdout(), f.setup(cmd.ErrOrStderr()))
 		},
@@ -158,21 +153,40 @@ func (f *pairFlags) pairJudge() *verdict.PairJudge {
 }
 
 // judge reports on the existing measurements in files.
-func (f *pairFlags) judge(files []string, in io.Reader, out io.Writer) error {
-	g, err := parse.Files(files, in)
+func (f *pairFlags) judge(args []string, in io.Reader, out, errs io.Writer) error {
+	tree, err := findFrom(errs, args, in)
 	if err != nil {
-		return fmt.Errorf("--from %w", withOtherCommand(err))
+		return err
 	}
+	g, err := parse.Files(tree.Name, tree.Files)
+	if err != nil {
+		return fmt.Errorf("--from %w", suggestReport(err))
+	}
+	beside := map[string][]conclusion.Acceptance{}
+	for t, file := range g.Files {
+		if store.IsMainResults(file) {
+			beside[file], _ = inputs.AcceptanceBeside(file, g.Records[t]) // the pairs can be judged without it
+		}
+	}
+	return f.judgeTables(out, g, beside)
+}
+
+// judgeTables shows the verdict on tables. beside may be nil.
+func (f *pairFlags) judgeTables(out io.Writer, g *parse.Input, beside map[string][]conclusion.Acceptance) error {
 	if f.Profile != nil && len(g.Records) == 0 {
 		return usageError{errors.New("--profile needs results of busbw, because a table does not say what was measured: use --min")}
 	}
-	all, err := f.pairJudge().Parsed(g)
+	judge := f.pairJudge()
+	judge.Beside = beside
+	all, err := judge.Parsed(g)
 	if err != nil {
 		return err
 	}
 	c, err := f.show(out, all)
 	return exitError(c, err)
 }
+
+const leavesUsage = `file with lines "NODE LEAF" (default: cables.csv of busbw map, if present)`
 
 // pairMemoryUsage describes --memory of pair tests.
 const pairMemoryUsage = "buffers of the pair tests: gpu, host, or auto (gpu if the nodes have RDMA and one GPU per rank)"
@@ -194,7 +208,7 @@ func pairTestFlags(fl *pflag.FlagSet, t *measure.PairTests, budget time.Duration
 	fl.Float64Var(&t.MinBothGBps, "min-both", 0, "GB/s that every pair must reach per direction while both run (0: "+without+")")
 	fl.Float64Var(&t.MaxOversubscription, "max-oversubscription", 0,
 		"highest acceptable ratio of a leaf's ports to its uplinks, such as 2 for 2:1 (0: report it, but do not fail)")
-	fl.StringVar(&t.Leaves.File, "leaves", "", "file with lines \"NODE LEAF\" (default: cables.csv of busbw map, if present)")
+	fl.StringVar(&t.Leaves.File, "leaves", "", leavesUsage)
 	fl.VarP((*size)(&t.Bytes), "bytes", "b", "message size of a bandwidth test")
 	fl.IntVar(&t.Rounds, "rounds", 0, fmt.Sprintf("rounds of pairs (0: every pair once, or 12 rounds with more than %d nodes)",
 		measure.ManyNodes))
@@ -205,7 +219,7 @@ func pairTestFlags(fl *pflag.FlagSet, t *measure.PairTests, budget time.Duration
 }
 
 // readPairTests validates the flags of pairTestFlags and reads the file of leaf switches.
-func readPairTests(t *measure.PairTests) (err error) {
+func readPairTests(t *measure.PairTests) error {
 	switch {
 	case t.MinGBps < 0 || t.MinBothGBps < 0:
 		return errors.New("--min and --min-both cannot be negative")
@@ -227,6 +241,11 @@ func readPairTests(t *measure.PairTests) (err error) {
 	if err := checkPairMemory(t.Memory); err != nil {
 		return err
 	}
+	return readLeaves(t)
+}
+
+// readLeaves reads the file of --leaves, or else the cable map if there is one.
+func readLeaves(t *measure.PairTests) (err error) {
 	if _, absent := os.Stat(cableMap); t.Leaves.File != "" || absent == nil {
 		t.Leaves.ByNode, err = measure.ReadLeaves(cmp.Or(t.Leaves.File, cableMap))
 	}

@@ -62,6 +62,13 @@ func pairFormats() fmtutil.FormatList[[]verdict.PairTable] {
 func (f *pairFlags) show(out io.Writer, all []verdict.PairTable) (*conclusion.Conclusion, error) {
 	for i := range all {
 		all[i].RequireVerdict()
+	}
+	return f.write(out, all)
+}
+
+// write is show for tables that may end without a verdict.
+func (f *pairFlags) write(out io.Writer, all []verdict.PairTable) (*conclusion.Conclusion, error) {
+	for i := range all {
 		all[i].End.FillIn(func(step conclusion.Step) string { return f.cluster.withLauncher(step.Text) })
 	}
 	return verdict.OfPairs(all), pairFormats().Write(out, f.format, all)

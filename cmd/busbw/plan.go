@@ -17,7 +17,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
-	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/store"
@@ -66,8 +66,8 @@ busbw compare.`,
   busbw plan cluster.yaml --what-if four-nics.yaml --op all_reduce,alltoall
   busbw plan cluster.yaml --split "MOD 8"         # groups with one rank of each node
   busbw plan cluster.yaml --step-bytes 14G --buckets 560 --compute 300ms --overlap 0.8
-  busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --nodes 64,256
-  busbw plan --like nodes-2.log,nodes-4.log,nodes-8.log --format sheet   # 2 to 32 nodes
+  busbw plan --like nodes-*.log --nodes 64,256
+  busbw plan --like nodes-*.log --format sheet   # 2 to 32 nodes
   busbw plan --like nodes-2.log --network 8x400 --nodes 16
   busbw plan --like nodes-8.log --profile hgx-h100-ndr --what-if 4x400
   busbw plan --like results/RUN.jsonl.zst --check  # prediction error`,
@@ -77,6 +77,7 @@ busbw compare.`,
 				_, err := io.WriteString(cmd.OutOrStdout(), plan.Example)
 				return err
 			}
+			files = f.takeInputs(files)
 			if err := f.validate(files); err != nil {
 				return usageError{err}
 			}
@@ -124,17 +125,12 @@ busbw compare.`,
 	return cmd
 }
 
-// likeHint is for those who write --like *.log, which makes all files but the first descriptions.
-const likeHint = "separate the files of --like with commas"
-
 // validate checks the flags without reading any file.
 func (f *planFlags) validate(files []string) error {
 	if err := checkFormat(f.format, plan.Formats()); err != nil {
 		return err
 	}
 	switch {
-	case len(files) > 1 && len(f.like) > 0:
-		return fmt.Errorf("plan takes one description, got %d; %s", len(files), likeHint)
 	case len(files) > 1:
 		return fmt.Errorf("plan takes one description, got %d; pass a second one with --what-if", len(files))
 	case f.profile.name == profile.Auto:
@@ -209,9 +205,6 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 	}
 	if len(files) > 0 {
 		q.Cluster, err = readDescription(files[0])
-		if errors.Is(err, plan.ErrDescription) && len(f.like) > 0 {
-			return nil, fmt.Errorf("%w; if this file holds results, %s", err, likeHint)
-		}
 		if errors.Is(err, plan.ErrDescription) && hasResults(files[0]) {
 			return nil, usageError{fmt.Errorf("%s holds results, not a description: use --like %s", files[0], textfmt.ShellQuote(files[0]))}
 		}
@@ -283,8 +276,8 @@ func (f *planFlags) readWhatIf(first *plan.Cluster) (*plan.Cluster, error) {
 }
 
 func hasResults(name string) bool {
-	file, err := imports.Load(name)
-	return err == nil && len(file.Results) > 0
+	set, err := inputs.Read([]string{name}, inputs.Options{})
+	return err == nil && len(set.Results) > 0
 }
 
 func (f *planFlags) predict(ctx context.Context, out, errs io.Writer, files []string) error {

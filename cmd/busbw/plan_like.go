@@ -1,8 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,40 +22,52 @@ import (
 // readMeasurements reads the results of --like: files, logs and directories. files has the file of each result.
 func readMeasurements(errs io.Writer, names []string) (all []record.Result, files []string, err error) {
 	for _, name := range names {
-		results, from, warnings, err := readLike(name)
-		if err != nil {
-			warn(errs, warnings)
+		set, err := inputs.Read([]string{name}, inputs.Options{})
+		var results []record.Result
+		for i := range set.Files {
+			file := &set.Files[i]
+			own, failure := file.Results()
+			if failure != "" {
+				set.Warnings = append(set.Warnings, file.Path+": a job failed (see busbw report): "+textfmt.SanitizeText(failure))
+			}
+			results, files = append(results, own...), append(files, slices.Repeat([]string{file.Path}, len(own))...)
+		}
+		warn(errs, set.Warnings)
+		if err != nil && !errors.Is(err, inputs.ErrNoResults) {
 			return nil, nil, err
 		}
 		if len(results) == 0 {
 			return nil, nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
 		}
-		warn(errs, warnings)
 		if gap := conclusion.PathGapsOf(results).RDMA; gap != "" {
 			warn(errs, []string{name + " does not measure " + gap + ": what is fitted to it holds only for TCP"})
 		}
-		all, files = append(all, results...), append(files, from...)
+		all = append(all, results...)
 	}
 	return all, files, nil
 }
 
-func readLike(name string) (results []record.Result, files, warnings []string, err error) {
-	paths, warnings, err := inputs.Expand([]string{name})
-	if err != nil {
-		return nil, nil, warnings, err
-	}
-	for _, path := range paths {
-		file, failure, err := inputs.LoadWithFailure(path)
-		warnings = append(warnings, file.Warnings...)
-		if err != nil {
-			return nil, nil, warnings, err
+// takeInputs adds the arguments that are no descriptions to --like, whose pattern a shell has expanded. It returns the others.
+func (f *planFlags) takeInputs(args []string) (descriptions []string) {
+	for _, arg := range args {
+		if len(f.like) == 0 || isDescription(arg) {
+			descriptions = append(descriptions, arg)
+		} else {
+			f.like = append(f.like, arg)
 		}
-		if failure != "" {
-			warnings = append(warnings, path+": a job failed (see busbw report): "+textfmt.SanitizeText(failure))
-		}
-		results, files = append(results, file.Results...), append(files, slices.Repeat([]string{path}, len(file.Results))...)
 	}
-	return results, files, warnings, nil
+	return descriptions
+}
+
+// isDescription reports whether a file parses as a description. So that its errors are shown, one with YAML's suffix counts too, and
+// so does a pipe, which can be read only once.
+func isDescription(name string) bool {
+	info, err := os.Stat(name)
+	if slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(name)) || err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+		return true
+	}
+	_, err = readDescription(name)
+	return err == nil
 }
 
 // writeAlternatives names each table that the plan has not extended, with the command that does. Commands are not wrapped.

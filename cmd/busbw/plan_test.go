@@ -225,13 +225,11 @@ func TestPlanRefusesLogsWithoutRows(t *testing.T) {
 	}
 }
 
-func TestPlanExplainsFilesAfterLike(t *testing.T) {
-	logs := treeLogs(t)
-	for _, n := range []int{2, 3} {
-		_, code, err := planned(t, append([]string{"--like"}, logs[:n]...)...)
-		if code != exitUsage || !strings.Contains(err.Error(), likeHint) {
-			t.Errorf("%d files: exit %d, %v", n, code, err)
-		}
+func TestPlanTakesFilesAfterLike(t *testing.T) {
+	logs := treeLogs(t)[:3]
+	want, _, _ := planned(t, "--like", strings.Join(logs, ","), "--format", "csv")
+	if got, code, err := planned(t, append([]string{"--format", "csv", "--like"}, logs...)...); code != exitOK || got != want {
+		t.Errorf("exit %d, %v:\n%s\nexpected\n%s", code, err, got, want)
 	}
 }
 

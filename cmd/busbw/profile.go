@@ -9,18 +9,19 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
 	"github.com/spf13/cobra"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
+	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
@@ -178,34 +179,33 @@ func profileLearn() *cobra.Command {
 	var name, marginText, format string
 	cmd := &cobra.Command{
 		Use: "learn FILE…", Short: "Derive a profile from the results of healthy nodes",
-		Long: `Derive a profile from the results of busbw run, pairs or accept on healthy nodes.
+		Long: `Derive a profile from the results of busbw run, pairs or accept on healthy nodes,
+or from their logs of nccl-tests. A directory stands for the same files as in report.
 Each limit is the median of the measurements that it will judge, minus an
 allowance for noise of at least --margin. Results whose pair tests flag a node
 are refused. Noisy measurements, and an acceptance in which not all nodes
 passed, cause a warning.`,
-		Example: "  busbw profile learn acceptance/TIME-ID/results.jsonl.zst --name mine > mine.yaml",
+		Example: "  busbw profile learn acceptance/TIME-ID --name mine > mine.yaml",
 		Args:    needsArgs("a results file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			margin, err := learnMargin(marginText)
 			if err != nil {
 				return err
 			}
-			var all []record.Result
-			for _, a := range args {
-				rs, warnings, err := store.ReadFile(a)
-				if err != nil {
-					return err
-				}
-				warn(cmd.ErrOrStderr(), warnings)
-				all = append(all, rs...)
-			}
-			p, warnings, err := profile.Learn(name, all, margin)
+			set, err := inputs.Read(args, inputs.Options{})
+			warn(cmd.ErrOrStderr(), set.Warnings)
 			if err != nil {
 				return err
 			}
-			for _, a := range args {
-				warnings = append(warnings, acceptanceWarnings(a)...)
+			all, warnings, err := recordsToLearn(set)
+			if err != nil {
+				return err
 			}
+			p, more, err := profile.Learn(name, all, margin)
+			if err != nil {
+				return err
+			}
+			warnings = append(more, warnings...)
 			warn(cmd.ErrOrStderr(), warnings)
 			return writeProfile(cmd.OutOrStdout(), p, format)
 		},
@@ -217,33 +217,56 @@ passed, cause a warning.`,
 	return cmd
 }
 
-// maxReportBytes bounds an acceptance's report.json.
-const maxReportBytes = 512 << 20
+// recordsToLearn returns the records of a set, as if its logs had been stored, and warns of each sign that its nodes are not healthy.
+// Of the directory of an acceptance, it takes the main results. The others repeat pair tests under other conditions.
+func recordsToLearn(set *inputs.Set) (all []record.Result, warnings []string, err error) {
+	isSupplement := map[string]bool{}
+	for _, dir := range set.Stored {
+		if dir.Manifest != nil {
+			return nil, nil, fmt.Errorf("%s is a sweep, whose settings differ: name the results file of one", dir.Path)
+		}
+		for _, path := range dir.Results {
+			isSupplement[path] = dir.Lists(store.AcceptanceResults) && !store.IsMainResults(path)
+		}
+	}
+	for _, file := range set.Files {
+		if !file.Named && isSupplement[file.Path] {
+			continue
+		}
+		if file.Text.Own {
+			all = append(all, file.Records...)
+		} else {
+			all = append(all, inputs.Storable(file.Records, file.Text)...)
+		}
+		if _, failure := file.Results(); failure != "" {
+			warnings = append(warnings, file.Path+": a job failed (see busbw report): "+textfmt.SanitizeText(failure))
+		}
+		for _, a := range slices.Concat(file.Text.Attachments.Accepted, file.Beside) {
+			warnings = append(warnings, acceptanceWarnings(file.Path, &a)...)
+		}
+	}
+	return all, warnings, nil
+}
 
-// acceptanceWarnings returns a warning if the report.json beside a results file shows that not all nodes passed.
-func acceptanceWarnings(results string) []string {
-	name := filepath.Join(filepath.Dir(results), "report.json")
-	in, err := os.Open(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the results are from busbw run or pairs
+// acceptanceWarnings returns a warning about a file if not all nodes of its acceptance passed.
+func acceptanceWarnings(file string, a *conclusion.Acceptance) []string {
+	isPassing := func(v record.Verdict) bool { return v == record.Pass || v == record.Warn }
+	var failed []string
+	passed := 0
+	for _, n := range a.Nodes {
+		if n.Verdict == record.Fail {
+			failed = append(failed, textfmt.SanitizeNode(n.Node))
+		} else if isPassing(n.Verdict) && !a.Unverified[n.Node] {
+			passed++
+		}
 	}
-	var rep accept.Report
-	if err == nil {
-		defer in.Close()
-		err = json.NewDecoder(io.LimitReader(in, maxReportBytes)).Decode(&rep)
-	}
-	if err != nil {
-		return []string{fmt.Sprintf("%s: %v; cannot tell whether these nodes were accepted", name, err)}
-	}
-	n := len(rep.Passing())
-	if n == len(rep.Nodes) && (rep.Verdict == record.Pass || rep.Verdict == record.Warn) {
+	if passed == len(a.Nodes) && isPassing(a.Verdict) {
 		return nil
 	}
 	w := fmt.Sprintf("%s: that acceptance ended with %s, %d of %s accepted: the profile is valid only if these nodes are healthy",
-		results, textfmt.SanitizeCell(string(rep.Verdict)), n, textfmt.Count(len(rep.Nodes), "node"))
-	if bad := rep.Quarantined(); len(bad) > 0 {
-		bad = sliceutil.Map(bad[:min(len(bad), 8)], textfmt.SanitizeNode)
-		w += "; " + strings.Join(bad, ", ") + " failed"
+		file, textfmt.SanitizeCell(string(a.Verdict)), passed, textfmt.Count(len(a.Nodes), "node"))
+	if len(failed) > 0 {
+		w += "; " + textfmt.List(failed, 8) + " failed"
 	}
 	return []string{w}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
 )
 
 func TestProfile(t *testing.T) {
@@ -24,17 +26,11 @@ func TestProfile(t *testing.T) {
 			t.Errorf("%q: exit %d: %s", args, status, errs)
 		}
 	}
-	for verdict, want := range map[string]bool{`"unknown"`: true, `"fail"`: true, `"pass"`: false} {
-		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "report.json"), []byte(`{"verdict":`+verdict+`,"nodes":[{"node":"n0","verdict":`+verdict+`}]}`), 0o600); err != nil {
-			t.Fatal(err)
+	for v, want := range map[record.Verdict]bool{record.Unknown: true, record.Fail: true, record.Pass: false} {
+		ws := acceptanceWarnings("file", &conclusion.Acceptance{Verdict: v, Nodes: []conclusion.NodeVerdict{{Node: "n0", Verdict: v}}})
+		if (len(ws) == 1 && strings.Contains(ws[0], "0 of 1 node accepted")) != want || len(ws) > 0 != want {
+			t.Errorf("an acceptance that ended with %s: %q", v, ws)
 		}
-		if ws := acceptanceWarnings(filepath.Join(dir, "results.jsonl.zst")); (len(ws) == 1 && strings.Contains(ws[0], "0 of 1 node accepted")) != want || len(ws) > 0 != want {
-			t.Errorf("an acceptance that ended with %s: %q", verdict, ws)
-		}
-	}
-	if ws := acceptanceWarnings(filepath.Join(t.TempDir(), "x.jsonl")); ws != nil {
-		t.Errorf("no acceptance: %q", ws)
 	}
 	file := filepath.Join(t.TempDir(), "mine.yaml")
 	if err := os.WriteFile(file, []byte("name: mine\nlimits: [{test: pair, at_least: 1, unit: GB/s}]\n"), 0o600); err != nil {

@@ -1,159 +1,220 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
-	"busbw/coordinator/verdict"
-	"busbw/reports/atomicfile"
-	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/render"
+	"busbw/reports/sliceutil"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
+	"busbw/worker/capture"
 )
 
+// maxReportFiles bounds the results files of a directory that a report shows. A sweep writes fewer.
+const maxReportFiles = 512
+
+// reportFlags are the flags of busbw report, and of its fronts import and results show.
+type reportFlags struct {
+	format, output string
+	plot           bool
+	profile        profileFlags
+	loadedProfile  *profile.Profile // nil without --profile
+	pairs          pairFlags        // only --min and --leaves are set
+}
+
 func reportCommand() *cobra.Command {
-	format, plot := "table", false
-	var profile profileFlags
+	f := reportFlags{format: fmtutil.TableFormat}
 	cmd := &cobra.Command{
-		Use:   "report FILE…",
-		Short: "Render stored results in any format",
-		Long: `Render the results of one or more runs. FILE is a results file of busbw (JSON
-lines, plain or zstd), or the log of another benchmark (see busbw import --help).
+		Use:   "report INPUT…",
+		Short: "Show and judge results, logs, pair tables and the output of other tools",
+		Long: `Show and judge whatever you have. Each INPUT is recognized by its content:
+
+  results      a file of busbw, a sweep, an acceptance, or the JSON of check, topo or accept
+  a run id     or a prefix of one, as busbw results lists them
+  a log        of nccl-tests, rccl-tests, perftest, the OSU micro-benchmarks, gloo's
+               benchmark or NCCL, or the dumps of NCCL Inspector
+  a pair table bandwidths between pairs of nodes (busbw pairs --help)
+  tool output  of ibstat, nvidia-smi, lspci and others (busbw check --help)
+
 "-" reads standard input. A directory stands for its results files, or else for
-its logs, or else for its subdirectories. Tests from several files, or on
-several numbers of nodes, are shown as a grid. Several acceptances each get a
-conclusion, and the worst sets the exit status.
+its logs, or else for its subdirectories. Its pair tables and tool output count
+only if it has no results or logs at any depth. A warning names what is left out.
 
-FILE may also be the JSON output of busbw check, topo or accept. The html page
-then shows the findings with their remedies, and the topology of GPUs and NICs.
+A sweep is shown with its advice, an acceptance as the screen that it printed,
+and tests from several files as a grid. --format detail lists every measurement.
+With --profile, each test is shown beside its limit. With --min or --leaves,
+results and two-node logs are judged as a pair test.
 
-With --profile, each test is shown beside the limit for its size and number of
-nodes.
+Only the formats table and detail can show results, pair tables and tool output
+together. The worst input sets the exit status.
 
-Exit status: 0 success, 1 error, 2 usage error, 3 the input has wrong data, a
-failure, something slow or an incomplete run, or misses a limit of --profile.`,
+Exit status: 0 success; 1 error, or the input is incomplete; 2 usage error; 3 the
+input has wrong data, a failure or something slow, or misses a limit.`,
 		Example: `  busbw report results/20261130-101500-3f2a.jsonl.zst
-  busbw report --plot results/20261130-101500-3f2a.jsonl.zst
-  busbw report --profile hgx-h100-ndr FILE
-  busbw report --format html FILE > report.html
+  busbw report 3f2a --plot
+  busbw report --profile hgx-h100-ndr all_reduce.log
+  busbw report -o results/nccl.jsonl.zst *.log
+  busbw report --min 45 pairs.csv
+  ibstat | busbw report -
   busbw report --format html FILE check.json topo.json > report.html
   busbw report --format html acceptance/20261130-101500-3f2a > report.html
-  busbw report --format nccl results/*.jsonl.zst
   zstdcat FILE | busbw report --format csv -`,
-		Args: needsArgs("a file; busbw run writes one to results/"),
-		RunE: func(cmd *cobra.Command, files []string) error {
-			p, err := profile.load(cmd.ErrOrStderr())
-			if err != nil {
+		Args: needsArgs("a file or a run id; busbw run writes one to results/"),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if f.loadedProfile, err = f.profile.load(cmd.ErrOrStderr()); err != nil {
 				return err
 			}
-			return renderWithProfile(cmd.OutOrStdout(), cmd.ErrOrStderr(), files, format, plot, p)
+			if f.pairs.MinGBps < 0 {
+				return usageError{errors.New("--min cannot be negative")}
+			}
+			f.pairs.invocation, f.pairs.isGiven = invocation(cmd, ""), cmd.Flags().Changed
+			if args, err = resolveRuns(cmd.ErrOrStderr(), args); err != nil {
+				return err
+			}
+			return f.run(cmd.OutOrStdout(), cmd.ErrOrStderr(), args)
 		},
 	}
-	checkedFormatFlag(cmd, &format, render.Formats())
-	cmd.Flags().BoolVar(&plot, "plot", false, "also plot busbw and time against size in the terminal")
-	profile.add(cmd.Flags(), profileUsage, statedNetwork)
+	f.add(cmd)
+	fl := cmd.Flags()
+	fl.BoolVar(&f.plot, "plot", false, "also plot busbw and time against size in the terminal")
+	fl.Float64Var(&f.pairs.MinGBps, "min", 0, "GB/s that every pair of nodes must reach in one direction")
+	fl.StringVar(&f.pairs.Leaves.File, "leaves", "", leavesUsage)
 	return cmd
 }
 
-// renderFiles renders the results of all files as one report. It returns errFound unless its conclusion is OK.
-func renderFiles(out, errs io.Writer, files []string, format string, plot bool) error {
-	return renderWithProfile(out, errs, files, format, plot, nil)
+// add adds the flags that report and import share.
+func (f *reportFlags) add(cmd *cobra.Command) {
+	checkedFormatFlag(cmd, &f.format, render.Formats())
+	cmd.Flags().StringVarP(&f.output, "output", "o", "", "new results file for the records; it is written whole or not at all")
+	f.profile.add(cmd.Flags(), profileUsage, statedNetwork)
 }
 
-// renderWithProfile is like renderFiles, and also judges the results by a profile. profile may be nil.
-func renderWithProfile(out, errs io.Writer, files []string, format string, plot bool, profile *profile.Profile) error {
-	loaded, err := inputs.LoadChecked(files, newLogChecker)
-	warn(errs, loaded.Warnings)
-	if err != nil {
-		return err
-	}
-	noteRunning(errs, slices.Concat(files, loaded.Subdirectories))
-	v := verdict.OfFiles(files, &loaded, profile)
-	all, around, logged := loaded.Results, loaded.Attachments, loaded.Ends.Findings()
-	shown, c := around, &v.Conclusion
-	isDocument := format == fmtutil.HTMLFormat || format == fmtutil.MarkdownFormat
-	if isDocument {
-		shown = v.Page
-	}
-	if loaded.Ends.HasLogs() && isStandaloneFormat(format) {
-		c = v.Standalone().Final
-	}
-	shown.Final = c
-	if isDocument { // its readers do not see the warnings
-		noted := *c
-		noted.AddNote(strings.Join(loaded.LeftOut, "; "))
-		shown.Final = &noted
-	}
-	shown.Findings = slices.Concat(shown.Findings, logged, measure.MissingGPUFindings(loaded.Records), attachedLimits(v.Limits, format))
-	records := all
-	if format == fmtutil.JSONFormat {
-		records = loaded.Records
-	}
-	hasOnlyAcceptances := len(around.Accepted) == max(len(files), len(loaded.Subdirectories))
-	if format == fmtutil.TableFormat && len(around.Accepted) > 1 && hasOnlyAcceptances {
-		fmt.Fprintln(out, "For the measurements and findings of an acceptance, name it alone.")
-	} else if err := render.RenderWith(out, format, records, shown); errors.Is(err, render.ErrNoPlace) {
-		return usageError{err}
-	} else if err != nil {
-		return err
-	}
-	if len(all) > 0 && (!around.Empty() || len(logged) > 0) && !render.ShowsAttachments(format) {
-		fmt.Fprintf(errs, "busbw: note: %s are not shown in %s; html, md, table and detail show them\n",
-			textfmt.Count(len(around.Findings)+len(logged), "finding"), format)
-	}
-	noteDifferences(errs, format, all)
-	if format == fmtutil.NCCLFormat && render.LacksHalf(all) {
-		fmt.Fprintln(errs, "busbw: note: N/A marks sizes that were measured only in place or only out of place; "+
-			"programs that parse the text of nccl-tests expect both (busbw run --inplace both)")
-	}
-	if plot && len(all) > 0 {
-		if err := render.Plot(out, all); err != nil {
-			return err
+// resolveRuns replaces each argument that is no file by the stored run that it names, if there is one.
+func resolveRuns(errs io.Writer, args []string) ([]string, error) {
+	args = slices.Clone(args)
+	for i, arg := range args {
+		if _, err := os.Lstat(arg); arg == "-" || arg == "" || !errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		path, err := store.Resolve(defaultResultDirs(), arg)
+		if errors.Is(err, store.ErrAmbiguous) {
+			return nil, err
+		}
+		if err == nil { // otherwise the reader says that there is no such file
+			fmt.Fprintf(errs, "busbw: note: reading %s\n", textfmt.Printable(path))
+			args[i] = path
 		}
 	}
-	if err := writeLimits(out, errs, format, v.Limits); err != nil {
-		return err
-	}
-	if isTerminalFormat(format) {
-		writeChanges(out, v.Changes)
-	}
-	if len(around.Accepted) > 1 && isTerminalFormat(format) {
-		err = writeEachConclusion(out, around.Accepted, c)
-	} else if loaded.Ends.HasContent() || isTerminalFormat(format) && c.Nodes != "" {
-		err = writeConclusion(out, errs, format, c)
+	return args, nil
+}
+
+// A section shows the inputs of one kind, and returns the error that sets their exit status.
+type section struct {
+	kind string
+	show func() error
+}
+
+func (f *reportFlags) run(out, errs io.Writer, args []string) error {
+	others := f.newOtherInputs(args)
+	set, draft, err := f.read(args, others)
+	defer draft.close()
+	warn(errs, set.Warnings)
+	if errors.Is(err, inputs.ErrNoResults) {
+		err = cmp.Or(others.err, err)
 	}
 	if err != nil {
 		return err
 	}
-	return exitError(c, v.Unreadable)
+	sections, err := f.sections(out, errs, args, set, others)
+	if err != nil {
+		return err
+	}
+	if f.output != "" && (others.hasTables || others.hasToolOutput) {
+		return usageError{errors.New("--output stores results and logs, but not pair tables or tool output")}
+	}
+	if err := draft.commit(errs, set); err != nil {
+		return err
+	}
+	return showSections(out, sections)
 }
 
-// writeEachConclusion writes the conclusion of each acceptance, and then that of all files.
-func writeEachConclusion(out io.Writer, accepted []conclusion.Acceptance, ofAll *conclusion.Conclusion) error {
-	all := append(conclusion.OfEach(accepted), conclusion.Titled{Title: "all files", Conclusion: *ofAll})
-	for _, c := range all {
-		fmt.Fprint(out, "\n", c.Title, ":")
-		if err := c.Write(out); err != nil {
-			return err
-		}
+// read reads the inputs, and passes their records to the draft of --output. The caller must close that. others may be nil.
+func (f *reportFlags) read(args []string, others inputs.OtherReader) (*inputs.Set, *recordDraft, error) {
+	o := inputs.Options{
+		MaxResultsFiles: maxReportFiles, Others: others, NewChecker: func() imports.Checker { return new(capture.BenchmarkLog) },
 	}
-	return nil
+	draft, err := newRecordDraft(f.output)
+	if err != nil {
+		return &inputs.Set{}, nil, err
+	}
+	if draft != nil {
+		o.Store = draft.add
+	}
+	set, err := inputs.Read(args, o)
+	return set, draft, err
 }
 
-// noteRunning says which of the files and directories a command is still writing.
-func noteRunning(errs io.Writer, files []string) {
-	for _, name := range files {
-		if name != "-" && (atomicfile.IsLocked(name) || measure.IsRunning(name)) {
-			fmt.Fprintf(errs, "busbw: note: the command that writes %s is still running\n", textfmt.Printable(name))
-		}
+// sections returns a section for each kind of input.
+func (f *reportFlags) sections(out, errs io.Writer, args []string, set *inputs.Set, others *otherInputs) (all []section, err error) {
+	hasResults := set.Ends.HasContent() || !set.Attachments.Empty()
+	tables, noPairs := f.pairTablesOf(args, set)
+	if f.judgesPairs() && tables == nil && !others.hasTables {
+		return nil, usageError{fmt.Errorf("--min and --leaves need measurements between pairs of nodes: %w", noPairs)}
 	}
+	if hasResults {
+		all = append(all, section{"results", func() error { return f.showResults(out, errs, args, set, tables) }})
+	}
+	all = append(all, others.sections(out, errs, hasResults)...)
+	if len(all) > 1 && !isTerminalFormat(f.format) {
+		kinds := sliceutil.Map(all, func(s section) string { return s.kind })
+		return nil, usageError{fmt.Errorf("--format %s shows one kind of input, but these are %s: give each kind to its own command, "+
+			"or use --format table", f.format, strings.Join(kinds, " and "))}
+	}
+	return all, nil
+}
+
+// showSections returns the error of the worst section. Several end with a line about all, since the last may well have passed.
+func showSections(out io.Writer, sections []section) error {
+	if len(sections) == 1 {
+		return sections[0].show()
+	}
+	var failed, unfinished []string
+	var unprinted, worst error
+	for _, s := range sections {
+		fmt.Fprintf(out, "==> %s <==\n", s.kind)
+		err := s.show()
+		if errors.Is(err, errFound) {
+			failed = append(failed, s.kind)
+		} else if err != nil {
+			unfinished, worst = append(unfinished, s.kind), cmp.Or(worst, err)
+			if !isConcluded(err) {
+				unprinted = errors.Join(unprinted, err)
+			}
+		}
+		fmt.Fprintln(out)
+	}
+	switch {
+	case failed != nil:
+		if unprinted != nil {
+			fmt.Fprintln(out, textfmt.SanitizeText(unprinted.Error()))
+		}
+		fmt.Fprintf(out, "all inputs: FAIL: see the %s\n", strings.Join(failed, " and the "))
+		return errFound
+	case unfinished != nil:
+		fmt.Fprintf(out, "all inputs: INCOMPLETE: see the %s\n", strings.Join(unfinished, " and the "))
+	}
+	return cmp.Or(unprinted, worst)
 }

@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -15,11 +18,14 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// acceptances is the default parent of the directories that busbw accept creates.
-const acceptances = "acceptance"
+// The default parents of what commands store.
+const (
+	resultsDir  = "results"
+	acceptances = "acceptance"
+)
 
 func resultsCommand() *cobra.Command {
-	dir, format := "results", ""
+	dir, format := resultsDir, ""
 	cmd := &cobra.Command{
 		Use:   "results",
 		Short: "List, show, prune and archive stored results",
@@ -35,8 +41,7 @@ continues it. "running" means that a command is writing the file, and
 time. prune and archive do not touch sweeps, acceptances, running files and the
 files of other programs.`,
 		Example: `  busbw results
-  busbw results show 3f2a1b9c                # a prefix of a run id or file name
-  busbw results show acceptance/20261130-101500-3f2a
+  busbw report 3f2a1b9c                      # show one, by a prefix of its id or file name
   busbw results prune --keep 20 --dry-run
   busbw results prune --older 720h
   busbw results archive                      # compress plain files with zstd`,
@@ -51,20 +56,23 @@ files of other programs.`,
 	return cmd
 }
 
-// resultDirs returns the directories to search: --dir, or the default directories that exist.
+// resultDirs returns the directories to search: --dir, or the default ones.
 func resultDirs(cmd *cobra.Command) []string {
-	dir := cmd.Flag("dir")
-	if dir.Changed {
+	if dir := cmd.Flag("dir"); dir.Changed {
 		return []string{dir.Value.String()}
 	}
-	var dirs []string
-	for _, d := range []string{dir.DefValue, acceptances} {
+	return defaultResultDirs()
+}
+
+// defaultResultDirs returns those that exist, or else the first, so that an error names it.
+func defaultResultDirs() (dirs []string) {
+	for _, d := range []string{resultsDir, acceptances} {
 		if _, err := os.Stat(d); err == nil {
 			dirs = append(dirs, d)
 		}
 	}
 	if dirs == nil {
-		return []string{dir.DefValue} // so that the error names it
+		return []string{resultsDir}
 	}
 	return dirs
 }
@@ -73,30 +81,39 @@ func showCommand() *cobra.Command {
 	format := fmtutil.TableFormat
 	cmd := &cobra.Command{
 		Use:   "show RUN",
-		Short: "Render one run, sweep or acceptance",
-		Long: `Render one entry of busbw results. RUN is its path, or a prefix of its id, file
-name or directory name. For a sweep, the formats table, md and json show which
-settings are better so far and how to continue; other formats show its launches.
-For an acceptance, table is the screen that it printed, and detail has every
-measurement and finding.`,
-		Example: "  busbw results show 3f2a1b9c --format detail\n  busbw results show results/20261130-101500-3f2a-sweep",
+		Short: "Like report, for one run, sweep or acceptance",
+		Long: `Show one entry of busbw results, as busbw report does. RUN is its path, or a prefix
+of its id, file name or directory name. For a sweep, the formats md, html and json
+also show which settings are better, instead of its launches.`,
+		Example: "  busbw results show 3f2a1b9c --format detail\n  busbw results show results/20261130-101500-3f2a-sweep --format json",
 		Args:    oneArg("RUN, a path or a prefix of a run id, file name or directory name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			path, err := store.Resolve(resultDirs(cmd), args[0])
 			if err != nil {
 				return err
 			}
-			if _, err := os.Stat(filepath.Join(path, store.SweepManifest)); err == nil && sweepFormat(format) {
-				return showSweep(cmd.OutOrStdout(), cmd.ErrOrStderr(), path, format)
-			}
-			if inputs.HasReport(path) && format == fmtutil.TableFormat {
-				return showAcceptance(cmd.OutOrStdout(), cmd.ErrOrStderr(), path)
-			}
-			return renderFiles(cmd.OutOrStdout(), cmd.ErrOrStderr(), []string{path}, format, false)
+			return showStored(cmd.OutOrStdout(), cmd.ErrOrStderr(), path, format)
 		},
 	}
 	checkedFormatFlag(cmd, &format, render.Formats())
 	return cmd
+}
+
+// showStored is busbw report, except that a sweep has its own report in all formats, and its own exit status.
+func showStored(out, errs io.Writer, path, format string) error {
+	if !store.IsSweep(path) || !slices.Contains(sweepFormats(), format) {
+		return (&reportFlags{format: format}).run(out, errs, []string{path})
+	}
+	set, err := inputs.Read([]string{path}, inputs.Options{})
+	warn(errs, set.Warnings)
+	if len(set.Stored) == 0 || err != nil && !errors.Is(err, inputs.ErrNoResults) { // it may not have a launch yet
+		return cmp.Or(err, fmt.Errorf("%s holds no sweep", path))
+	}
+	c, err := showSweep(out, errs, &set.Stored[0], format)
+	if err != nil {
+		return err
+	}
+	return exitError(c, nil)
 }
 
 func pruneCommand(dir *string) *cobra.Command {

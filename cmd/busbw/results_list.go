@@ -101,13 +101,13 @@ func (l resultsListing) write(out io.Writer) error {
 		text.WriteString(table)
 	}
 	if len(l.Sweeps) > 0 {
-		text.WriteString("sweeps (show one: busbw results show DIR; continue it: busbw sweep --resume DIR):\n")
+		text.WriteString("sweeps (show one: busbw report DIR; continue it: busbw sweep --resume DIR):\n")
 	}
 	for _, name := range l.Sweeps {
 		fmt.Fprintf(&text, "  %s\n", textfmt.ShellQuote(filepath.Join(l.Dir, name)))
 	}
 	if len(l.Acceptances) > 0 {
-		text.WriteString("acceptances (show one: busbw results show DIR; as a page: busbw report --format html DIR):\n")
+		text.WriteString("acceptances (show one: busbw report DIR; as a page: busbw report --format html DIR):\n")
 	}
 	for _, a := range l.Acceptances {
 		verdict := "cannot be read"

@@ -195,7 +195,7 @@ func TestStoredSweepsGetSafeAdvice(t *testing.T) {
 		clitest.WriteFile(t, "sweep/sweep.json", strings.Replace(manifest, `"confirms": true,`, confirms, 1))
 		for _, format := range []string{"table", "md", "html"} {
 			var out strings.Builder
-			status := statusOf(showSweep(&out, &out, "sweep", format))
+			status := statusOf(showStored(&out, &out, "sweep", format))
 			marked := regexp.MustCompile(`(?s)# NOT confirmed.*export NCCL_TUNER_PLUGIN`).MatchString(out.String())
 			if status != want || !marked || strings.Contains(out.String(), "export NCCL_ALGO") {
 				t.Errorf("%q as %s: exit %d, expected %d\n%.3000s", confirms, format, status, want, &out)
@@ -253,7 +253,7 @@ func TestLinesReplaceAnUnusableTunerFile(t *testing.T) {
 			t.Fatalf("lacks the plugin: %t; tried %q\n%s", lacksPlugin, tried, screen)
 		}
 		var stored strings.Builder // as release 0.9 left it, which measured only the lines
-		err := cmp.Or(os.RemoveAll(tried[0]), showSweep(&stored, &stored, "sweep", "table"))
+		err := cmp.Or(os.RemoveAll(tried[0]), showStored(&stored, &stored, "sweep", "table"))
 		if err != nil || !want.MatchString(stored.String()) {
 			t.Errorf("%v\n%s", err, &stored)
 		}

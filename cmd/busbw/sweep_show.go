@@ -5,17 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
-	"slices"
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
-	"busbw/reports/inputs"
 	"busbw/reports/render"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 	"busbw/worker/nccl/tuner"
 )
@@ -46,21 +44,21 @@ func renderSweep(out io.Writer, t *compare.Tuning, format string) error {
 
 func sweepFormats() []string { return withPage(compare.TuningFormats()) }
 
-// showSweep renders the results so far of the sweep in dir, and says how to resume it. It writes nothing to dir,
-// because the sweep may still be running.
-func showSweep(out, errs io.Writer, dir, format string) error {
-	s, err := measure.ReadSweep(dir)
+// showSweep renders the results so far of a sweep, says how to resume it, and returns its conclusion. That is nil if it has shown
+// nothing. It writes no file, because the sweep may still be running.
+func showSweep(out, errs io.Writer, stored *store.Output, format string) (*conclusion.Conclusion, error) {
+	dir := stored.Path
+	s, err := measure.SweepOf(stored)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	warn(errs, inputs.LeftOut(dir))
 	margin, err := percent(marginOf(&s.Manifest))
 	if err != nil {
-		return fmt.Errorf("%s: its margin: %w", dir, err)
+		return nil, fmt.Errorf("%s: its margin: %w", dir, err)
 	}
 	t, err := judgeSweep(s, margin)
 	if err != nil {
-		return fmt.Errorf("%s: %w", dir, err)
+		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if t != nil {
 		t.Incomplete = s.Unfinished()
@@ -68,11 +66,11 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 			t.Incomplete = unconfirmedSweep
 		}
 		t.FollowUp, _ = new(clusterFlags).followUp(s, t)
-		if _, err := os.Stat(filepath.Join(dir, measure.NextMatrixName)); err != nil {
+		if !stored.Lists(measure.NextMatrixName) {
 			t.FollowUp = "to get the sweep that could use it, run busbw sweep --resume " + textfmt.ShellQuote(dir)
 		}
 		if err := renderSweep(out, t, format); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	done, planned := s.Launches()
@@ -85,21 +83,18 @@ func showSweep(out, errs io.Writer, dir, format string) error {
 	case done < planned || awaitsConfirmation(t):
 		fmt.Fprintf(errs, "%s; continue with busbw sweep --resume %s\n", saved, textfmt.ShellQuote(dir))
 	default:
-		fmt.Fprintf(errs, "all %s saved; busbw compare and busbw report read the files in %s\n",
+		fmt.Fprintf(errs, "all %s saved; busbw report --format detail %s lists them\n",
 			textfmt.Count(planned, "launch"), textfmt.ShellQuote(dir))
 	}
 	if t == nil {
-		return fmt.Errorf("%s: nothing to show: no launch of the baseline is saved yet", dir)
+		return nil, fmt.Errorf("%s: nothing to show: no launch of the baseline is saved yet", dir)
 	}
 	c := t.Conclude()
 	if format == fmtutil.TableFormat {
 		err = c.Write(out)
 	}
-	return exitError(&c, err)
+	return &c, err
 }
-
-// sweepFormat reports whether a sweep has its own report in format. Other formats show its launches as runs.
-func sweepFormat(format string) bool { return slices.Contains(sweepFormats(), format) }
 
 // show prints the results of a sweep. end is the error that ended it early, if any.
 func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin float64, end error) error {

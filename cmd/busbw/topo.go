@@ -55,8 +55,13 @@ from most nodes, is flagged as an anomaly. The exit status is 3 if there is one.
   busbw topo --ssh 'gpu-[01-16]'                   # all nodes, compared
   busbw topo --root /mnt/broken-node               # a copy of a machine's /sys and /proc
   nvidia-smi topo -m | busbw topo --from -         # a captured matrix`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: furtherFiles("from", "root"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(f.files) > 0 {
+				f.files = append(f.files, args...)
+			} else {
+				f.roots = append(f.roots, args...)
+			}
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
 			}
@@ -147,9 +152,12 @@ func (f *topoFlags) read(cmd *cobra.Command) (r topoReport, err error) {
 	case !f.cluster.isLocal():
 		r, err = f.queryCluster(cmd.Context(), cmd.ErrOrStderr())
 	case len(f.files) > 0:
-		warn(cmd.ErrOrStderr(), inputs.LeftOutOfTrees(f.files))
+		var tree *inputs.Tree
+		if tree, err = findFrom(cmd.ErrOrStderr(), f.files, cmd.InOrStdin()); err != nil {
+			return r, err
+		}
 		var skipped []string
-		r.Nodes, skipped, err = capture.ReadTopologies(f.files, cmd.InOrStdin())
+		r.Nodes, skipped, err = capture.ReadTopologies(tree.Name, tree.Files)
 		r.Unjudged = unjudgedParts(skipped, "no matrix")
 	default:
 		roots := f.roots

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/document"
 	"busbw/coordinator/measure"
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/textio"
 )
@@ -147,6 +148,26 @@ func noArgs(cmd *cobra.Command, args []string) error {
 		hint = fmt.Sprintf(" (did you mean %s %s?)", cmd.CommandPath(), v)
 	}
 	return usageError{fmt.Errorf("unknown command %q%s; %s --help lists the commands", args[0], hint, cmd.CommandPath())}
+}
+
+// furtherFiles accepts arguments only beside one of some flags that take files: a shell expands a pattern into both.
+func furtherFiles(flags ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 && !slices.ContainsFunc(flags, cmd.Flags().Changed) {
+			return usageError{fmt.Errorf("%s takes no argument, got %q; pass files with --%s", cmd.CommandPath(), args[0], flags[0])}
+		}
+		return nil
+	}
+}
+
+// findFrom returns the files of --from, and warns of what it leaves out.
+func findFrom(errs io.Writer, args []string, stdin io.Reader) (*inputs.Tree, error) {
+	tree, err := inputs.Find(args, stdin)
+	warn(errs, tree.Warnings)
+	if err != nil {
+		return nil, fmt.Errorf("--from %w", err)
+	}
+	return tree, nil
 }
 
 // needsArgs refuses a command line without arguments, and says what the command needs.

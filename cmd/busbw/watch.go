@@ -17,7 +17,7 @@ import (
 	"busbw/coordinator/verdict"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
-	"busbw/reports/store"
+	"busbw/reports/inputs"
 	"busbw/reports/textfmt"
 )
 
@@ -54,8 +54,8 @@ failed test, a fallback to TCP or to host memory, or a missing node, also earlie
 		Example: `  busbw watch --join 10.0.0.1 --secret-file key
   busbw watch --join 10.0.0.1 --secret-file key --soak 10m
   busbw watch --from watch.jsonl.zst`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: furtherFiles("from"),
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := f.cluster.resolve(cmd.Flags()); err != nil {
 				return err
 			}
@@ -66,12 +66,12 @@ failed test, a fallback to TCP or to host memory, or a missing node, also earlie
 				return err
 			}
 			if f.from != "" {
-				kept, warnings, err := store.ReadFile(f.from)
-				if err != nil {
+				set, err := inputs.Read(append([]string{f.from}, args...), inputs.Options{})
+				warn(cmd.ErrOrStderr(), set.Warnings)
+				if err != nil && !errors.Is(err, inputs.ErrNoResults) {
 					return err
 				}
-				warn(cmd.ErrOrStderr(), warnings)
-				return f.conclude(cmd.OutOrStdout(), measure.DriftLog(kept), nil)
+				return f.conclude(cmd.OutOrStdout(), measure.DriftLog(set.Records), nil)
 			}
 			// By default, garbage doubles the memory. A fixed limit would thrash with the longer history of an earlier release.
 			if os.Getenv("GOGC") == "" {

@@ -13,6 +13,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
+	"busbw/reports/textio"
 	"busbw/worker/capture"
 )
 
@@ -92,7 +93,7 @@ func savedStatuses(t *testing.T, machines []machine, p *profile.Profile) string 
 func statusesInText(t *testing.T, text string, p *profile.Profile) string {
 	t.Helper()
 	judge := func(checks record.Checks) []record.Finding { return Judge(Input{Checks: checks, Profile: p}) }
-	found, err := capture.CheckFiles([]string{"-"}, capture.CheckOptions{Stdin: strings.NewReader(text), Judge: judge})
+	found, err := capture.CheckFiles([]capture.File{capture.ReadFile(textio.Stdin(strings.NewReader(text)), 0)}, capture.CheckOptions{Judge: judge})
 	if err != nil {
 		t.Fatal(err)
 	}

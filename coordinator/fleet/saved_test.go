@@ -7,6 +7,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
+	"busbw/reports/textio"
 	"busbw/worker/capture"
 )
 
@@ -57,7 +58,7 @@ func TestSavedPortsBelowTheProfile(t *testing.T) {
 		for i, rate := range rates {
 			fmt.Fprintf(&text, "==> node%d <==\nCA 'mlx5_0'\n\tPort 1:\n\t\tState: Active\n\t\tRate: %c00\n", i, rate)
 		}
-		found, err := capture.CheckFiles([]string{"-"}, capture.CheckOptions{Stdin: strings.NewReader(text.String()), Gbps: 400})
+		found, err := capture.CheckFiles([]capture.File{capture.ReadFile(textio.Stdin(strings.NewReader(text.String())), 400)}, capture.CheckOptions{Gbps: 400})
 		if got := initials(accept.CheckStatuses(found, p, nil)); err != nil || got != want {
 			t.Errorf("rates %s: statuses %s, expected %s; %v", rates, got, want, err)
 		}

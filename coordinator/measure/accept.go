@@ -64,7 +64,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 	if err := checkUnused(o.Out, o.usedNames()); err != nil {
 		return nil, err
 	}
-	file, err := openResults(id, filepath.Join(o.Out, resultsName), "")
+	file, err := openResults(id, filepath.Join(o.Out, store.AcceptanceResults), "")
 	if err != nil {
 		return nil, err
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -81,28 +79,10 @@ func (a *AcceptResult) writeStatuses(w io.Writer) error {
 }
 
 const (
-	resultsName = "results.jsonl.zst" // the main results file of an acceptance
-	reportName  = "report.json"       // the only file from which its verdict is read back
-	pageName    = "report.html"
-
 	hostPairsName = "pairs-host.jsonl.zst"
 	ncclPairsName = "pairs-nccl.jsonl.zst"
 	longPairsName = "pairs-long.jsonl.zst"
 )
-
-// LacksVerdict reports whether dir holds an acceptance that has not written its report: it is running, was killed, or had a
-// full disk. records are those that were read from dir.
-func LacksVerdict(dir string, records []record.Result) bool {
-	_, resultsErr := os.Stat(filepath.Join(dir, resultsName))
-	_, reportErr := os.Stat(filepath.Join(dir, reportName))
-	return resultsErr == nil && errors.Is(reportErr, fs.ErrNotExist) &&
-		slices.ContainsFunc(records, func(r record.Result) bool { return r.Verb == record.AcceptVerb })
-}
-
-// ReportBeside returns where the verdict of an acceptance is, if file has the name of its results.
-func ReportBeside(file string) (report string, ok bool) {
-	return filepath.Join(filepath.Dir(file), reportName), filepath.Base(file) == resultsName
-}
 
 // A reportFile is a file that an acceptance writes at its end.
 type reportFile struct {
@@ -118,16 +98,16 @@ func reportFiles() []reportFile {
 		{"failing_nodes.txt", func(a *AcceptResult, w io.Writer) error { return lines(a.Failing(), w) }},
 		{"passing_nodes.txt", func(a *AcceptResult, w io.Writer) error { return lines(a.Passing(), w) }},
 		{"node_status.txt", (*AcceptResult).writeStatuses},
-		{reportName, (*AcceptResult).writeJSON},
+		{store.AcceptanceReport, (*AcceptResult).writeJSON},
 		{"report.md", (*AcceptResult).writeMarkdown},
-		{pageName, (*AcceptResult).writeHTML},
+		{store.PageFile, (*AcceptResult).writeHTML},
 		{"junit.xml", (*AcceptResult).writeJUnit},
 	}
 }
 
 // acceptResultNames returns the results files that an acceptance may write.
 func acceptResultNames() []string {
-	return []string{resultsName, hostPairsName, ncclPairsName, longPairsName, lastPairsFile, store.NetworkFile, store.SoakFile}
+	return []string{store.AcceptanceResults, hostPairsName, ncclPairsName, longPairsName, lastPairsFile, store.NetworkFile, store.SoakFile}
 }
 
 // usedNames returns the names that must be unused in the directory of an acceptance. A sweep would claim its page.
@@ -145,7 +125,7 @@ func (a *AcceptResult) writeFiles() (failed error) {
 		err := atomicfile.Create(filepath.Join(a.Dir, f.name), func(w io.Writer) error {
 			return guard.Run("writing "+f.name, func() error { return f.write(a, w) })
 		})
-		if f.name == pageName && err == nil {
+		if f.name == store.PageFile && err == nil {
 			a.page = filepath.Join(a.Dir, f.name)
 		}
 		failed = errors.Join(failed, err)

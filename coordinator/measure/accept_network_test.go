@@ -141,7 +141,7 @@ func expectLinksApart(t *testing.T, got *AcceptResult, onEFA bool) {
 			t.Errorf("in %s: %s with %v, %v", store.NetworkFile, r.Op, r.Config, r.Effective)
 		}
 	}
-	dir, err := inputs.Load([]string{got.Dir})
+	dir, err := inputs.Read([]string{got.Dir}, inputs.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -574,7 +574,7 @@ func TestResultsNameTheNodeWithoutGPUDirect(t *testing.T) {
 			}
 		})
 		named := map[string]bool{}
-		for _, r := range readResults(t, filepath.Join(mustAccept(t, sim, o).Dir, resultsName)) {
+		for _, r := range readResults(t, filepath.Join(mustAccept(t, sim, o).Dir, store.AcceptanceResults)) {
 			named[r.Effective[record.HostsWithoutGPUDirect]] = true
 		}
 		if delete(named, ""); len(named) != 1 || !named[simcluster.Host(1)] {

@@ -16,6 +16,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -53,7 +54,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	a.input.Table, a.input.Pairs, a.input.PairCaveats = p.table, p.report, p.caveats
 	a.input.Interfaces = p.interfaces
 	a.input.Results = append(a.input.Results, p.pairResults...)
-	a.reportWrongPairs(a.file.wrong-countWrong(a.input.Results), resultsName)
+	a.reportWrongPairs(a.file.wrong-countWrong(a.input.Results), store.AcceptanceResults)
 	if path == onNCCL && isRunnerError(err) {
 		a.input.SetupFault = "NCCL does not work between the nodes, and they have no RC queue pairs"
 		a.input.SetupRemedy = "check NCCL's network plugin; reproduce with busbw run --engine nccl"

@@ -17,6 +17,7 @@ import (
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
+	"busbw/reports/store"
 )
 
 // A nodeType is a GPU with a network.
@@ -231,7 +232,7 @@ func TestAutoProfileIsKept(t *testing.T) {
 			t.Error("the certificate does not say that the hardware is as found")
 		}
 		saved := loadSaved(t, path)
-		stored := readResults(t, filepath.Join(o.Out, resultsName))
+		stored := readResults(t, filepath.Join(o.Out, store.AcceptanceResults))
 		for _, f := range saved.For(profile.FoundInResults(stored)).Rates(stored, nil) {
 			if (f.Verdict == record.Fail) != (f.Node == "gpu001" && f.Measured.Limit == 45) {
 				t.Errorf("read back: %+v", f)
@@ -264,7 +265,7 @@ func TestPairsFollowThePorts(t *testing.T) {
 		for _, live := range []*profile.Profile{c.profile, nil} {
 			simulate(t, fmt.Sprint(c.nodes, c.share, live != nil), func(t *testing.T) {
 				sim, ao := c.nodes.cluster(t, 5, allPorts(c.share))
-				o := PairOptions{PairTests: ao.PairTests, Profile: live, Output: filepath.Join(t.TempDir(), resultsName)}
+				o := PairOptions{PairTests: ao.PairTests, Profile: live, Output: filepath.Join(t.TempDir(), store.AcceptanceResults)}
 				got, err := Pairs(t.Context(), setupOn(sim, t.Output()), o)
 				if err != nil || live != nil && got.Report.Verdict() != c.want {
 					t.Fatalf("%v, %+v", err, got.Report)

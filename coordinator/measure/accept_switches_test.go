@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // fakeFarEnds has each port of rail r of node n on port n+1 of leaf r.
@@ -98,7 +99,7 @@ func TestFailedPortsNameTheirFarEnd(t *testing.T) {
 			found: []record.Finding{portFailure(findingid.RDMACounters, 1, 2), portFailure(findingid.RDMACounters, 9, 1)}}
 		r := acceptWithFarEnds(t, sim, ends)
 		var stored accept.Report
-		if err := json.Unmarshal([]byte(readReport(t, r, reportName)), &stored); err != nil {
+		if err := json.Unmarshal([]byte(readReport(t, r, store.AcceptanceReport)), &stored); err != nil {
 			t.Fatal(err)
 		}
 		var got []record.Cable

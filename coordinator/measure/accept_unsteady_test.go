@@ -22,6 +22,7 @@ import (
 	"busbw/reports/skiptest"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -492,7 +493,7 @@ func TestUnsteadyPortIsLeftOutOfTheCollectives(t *testing.T) {
 		if statuses := statusLetters(got.Report); statuses[f.faulty.Node] != 'u' || strings.Contains(statuses, "f") {
 			t.Errorf("statuses %s with faulty port %v", statuses, f.faulty)
 		}
-		blocks := sliceutil.Filter(readResults(t, filepath.Join(got.Dir, resultsName)), func(r record.Result) bool {
+		blocks := sliceutil.Filter(readResults(t, filepath.Join(got.Dir, store.AcceptanceResults)), func(r record.Result) bool {
 			return r.Scope == record.GlobalScope
 		})
 		later := slices.Concat(blocks, readResults(t, filepath.Join(got.Dir, "pairs-nccl.jsonl.zst")))

@@ -401,7 +401,7 @@ func lostNodesCostNoVerdict(t *testing.T, s *acceptStory) {
 
 // Rule 4: all outputs agree, also when they are read back, and an incomplete acceptance says that it is.
 func formatsAgree(t *testing.T, s *acceptStory) {
-	stored, err := inputs.Load([]string{s.opts.Out})
+	stored, err := inputs.Read([]string{s.opts.Out}, inputs.Options{})
 	if err != nil {
 		t.Fatalf("rule 4: %v", err)
 	}

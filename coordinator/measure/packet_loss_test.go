@@ -8,9 +8,10 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/reports/findingid"
-	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/store"
 )
 
 func expectOnCertificate(t *testing.T, got *AcceptResult, text string) {
@@ -32,7 +33,7 @@ func TestPacketLossIsAStoredWarning(t *testing.T) {
 		if got.Verdict != record.Warn || len(got.Passing()) != 6 || !got.OK() {
 			t.Errorf("%+v", got.Conclusion)
 		}
-		stored, err := imports.Load(filepath.Join(got.Dir, resultsName))
+		stored, err := inputs.Read([]string{filepath.Join(got.Dir, store.AcceptanceResults)}, inputs.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}

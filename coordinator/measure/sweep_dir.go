@@ -45,7 +45,7 @@ const ManifestName = store.SweepManifest
 
 // The files that a sweep derives from its results.
 const (
-	SweepPageName  = pageName
+	SweepPageName  = store.PageFile
 	TunerName      = "nccl_tuner.conf" // the default of NCCL's CSV tuner plugin
 	NextMatrixName = "next.yaml"       // the variants of its follow-up; flags could express neither a baseline nor a value with a comma
 )
@@ -80,6 +80,10 @@ func ReadManifest(dir string) (*Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseManifest(dir, text)
+}
+
+func parseManifest(dir string, text []byte) (_ *Manifest, err error) {
 	var m Manifest
 	if err := json.Unmarshal(text, &m); err != nil {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, ManifestName), err)
@@ -129,11 +133,15 @@ func variantPaths(dir string, variants []settings.Variant) (paths []string) {
 
 // readVariantFile reads a variant's results. A missing file counts as empty.
 func readVariantFile(path string) (*variantFile, error) {
-	t := &variantFile{path: path, done: map[int]bool{}}
 	kept, _, err := store.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	return newVariantFile(path, kept), nil
+}
+
+func newVariantFile(path string, kept []record.Result) *variantFile {
+	t := &variantFile{path: path, done: map[int]bool{}}
 	for _, r := range kept {
 		t.done[r.Launch] = true
 		if blamesSettingForLostWorker(r) {
@@ -145,7 +153,7 @@ func readVariantFile(path string) (*variantFile, error) {
 	for _, r := range t.lost {
 		delete(t.done, r.Launch)
 	}
-	return t, nil
+	return t
 }
 
 // slug converts a variant's name to a file name.
@@ -204,6 +212,19 @@ type SweepResult struct {
 	Manifest Manifest
 	Measured bool           // this command has stored a launch
 	files    []*variantFile // one per variant, then A/A
+}
+
+// SweepOf returns the sweep in a directory that has been read.
+func SweepOf(o *store.Output) (*SweepResult, error) {
+	m, err := parseManifest(o.Path, o.Manifest)
+	if err != nil {
+		return nil, err
+	}
+	s := &SweepResult{Dir: o.Path, Manifest: *m}
+	for _, path := range variantPaths(o.Path, m.Variants) {
+		s.files = append(s.files, newVariantFile(path, o.Records[path]))
+	}
+	return s, nil
 }
 
 // ReadSweep reads a sweep's directory. It writes nothing, because the sweep may still be running.

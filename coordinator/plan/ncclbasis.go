@@ -84,7 +84,7 @@ func (f *ncclFit) constantFacts() (facts []record.ModelFact) {
 	}
 	if f.missesStatedPorts() {
 		facts = append(facts, record.ModelFact{Label: "note", Text: "the results reach less than " + textfmt.Percent(withoutGPUDirect) +
-			" of the stated ports, so other ports may change nothing; check with busbw import that NCCL used RDMA"})
+			" of the stated ports, so other ports may change nothing; check with busbw report that NCCL used RDMA"})
 	}
 	return facts
 }

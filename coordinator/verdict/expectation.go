@@ -112,7 +112,7 @@ func adviseUnjudged(c *conclusion.Conclusion, results []record.Result, limits Li
 	}
 	large := sliceutil.Filter(logged, isLarge)
 	unrated := sliceutil.Filter(large, func(r *record.Result) bool { return r.Nodes != 1 && r.Limit == nil })
-	switch withPorts := importAgain(files, "--network", "PORTSxGBPS"); {
+	switch withPorts := reportAgain(files, "--network", "PORTSxGBPS"); {
 	case len(large) == 0:
 		c.Propose(conclusion.StepGoOn, nextLargerSizes)
 	case len(unrated) == 0:
@@ -138,7 +138,7 @@ func expect(results []record.Result, p *profile.Profile, files []string) expecta
 	case isPortTest(&r):
 		next := conclusion.NextCheck + "  # on both nodes: it shows the rates of the ports and their slots"
 		if slices.ContainsFunc(results, func(r record.Result) bool { return r.Op == naming.WriteBandwidth }) {
-			next = importAgain(files, "--network", "1xGBPS") // only that test has a limit
+			next = reportAgain(files, "--network", "1xGBPS") // only that test has a limit
 		}
 		return expectation{"depends on the rate of the port, which the log does not show (50 GB/s is 400 Gb/s)", next, undecided}
 	case r.Ranks == 1:
@@ -150,15 +150,15 @@ func expect(results []record.Result, p *profile.Profile, files []string) expecta
 		return expectOfNode(results, &r, p, files)
 	case r.Nodes > 1 && hardware.GPUOf(r.GPUModelName()).Form == hardware.Rack:
 		return expectation{"depends on whether the nodes share an NVLink domain (--profile auto)",
-			importAgain(files, "--profile", "auto"), undecided}
+			reportAgain(files, "--profile", "auto"), undecided}
 	case r.Nodes > 1 && !slices.ContainsFunc(sliceutil.Pointers(results), canHaveLineRate):
 		return expectation{"unknown: busbw cannot tell what this test sends through a node's ports", nextPlainTest, undecided}
 	case r.Nodes > 1:
 		return expectation{"depends on a node's ports, which the log does not show (such as --network 8x400)",
-			importAgain(files, "--network", "PORTSxGBPS"), undecided}
+			reportAgain(files, "--network", "PORTSxGBPS"), undecided}
 	}
 	return expectation{"depends on the type of the nodes, which the log does not show (busbw profile list)",
-		importAgain(files, "--profile", "NAME"), undecided}
+		reportAgain(files, "--profile", "NAME"), undecided}
 }
 
 // expectOfNode returns the expectation within one node, where no network matters. largest is one of results.
@@ -169,18 +169,18 @@ func expectOfNode(results []record.Result, largest *record.Result, p *profile.Pr
 	e := expectation{"unknown: busbw has no published result for this test on " + gpusOf(largest), nextCheckOfNode, undecided}
 	mayHavePeerAccess := largest.OnNCCL() && !hardware.GPUOf(largest.GPUModelName()).Has(hardware.NoGPUDirect)
 	if name := profile.WithLimitFor(results); name != "" {
-		e.text, e.next = "profile "+name+" has a limit, if the node is of that type", importAgain(files, "--profile", name)
+		e.text, e.next = "profile "+name+" has a limit, if the node is of that type", reportAgain(files, "--profile", name)
 	} else if ncclpath.Of(largest.Effective).SharedMemory && mayHavePeerAccess && !triedPeerAccess(results, largest) {
 		e.next = fmt.Sprintf("try peer access on that node: busbw sweep -g %d%s", largest.TotalRanks(), PeerSweepFlags)
 	}
 	return e
 }
 
-func importAgain(files []string, flag, value string) string {
+func reportAgain(files []string, flag, value string) string {
 	const maxFiles = 3
 	if len(files) > maxFiles {
 		files = []string{"FILES"}
 	}
 	quoted := strings.Join(sliceutil.Map(append([]string{flag, value}, files...), textfmt.ShellQuote), " ")
-	return "busbw import " + quoted
+	return "busbw report " + quoted
 }

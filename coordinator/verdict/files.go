@@ -20,15 +20,15 @@ type FileVerdict struct {
 	logged []record.Finding
 }
 
-// OfFiles returns the verdict that busbw import and busbw report share. For busbw's own files, it is that of the commands which wrote
-// them. It gives the records of loaded the line rates of --network. p may be nil.
+// OfFiles returns the verdict on what was loaded from the arguments in files. For busbw's own files, it is that of the commands which
+// wrote them. It gives the records of loaded the line rates of --network. p may be nil.
 func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v FileVerdict) {
 	setStatedLineRates(p, loaded.Records)
 	loaded.SelectResults()
 	v.Limits, v.Page, v.logged = byProfile(p, loaded.Results), loaded.Attachments, loaded.Ends.Findings()
 	c := &v.Conclusion
 	var accepted conclusion.Conclusion // of the acceptances, whose step holds only if no later rule changes their outcome
-	if all := slices.Concat(v.Page.Accepted, acceptancesBeside(files, loaded.Records)); len(all) > 0 {
+	if all := slices.Concat(v.Page.Accepted, loaded.Beside); len(all) > 0 {
 		accepted = ofAcceptances(all, *loaded, v.Limits)
 		*c = accepted
 		c.DropStep()
@@ -74,11 +74,12 @@ func addUnfinished(c *conclusion.Conclusion, files []string, loaded *imports.Loa
 	} else {
 		markMissing(c, loaded.Results)
 	}
-	for _, dir := range slices.Concat(files, loaded.Subdirectories) {
-		if sweep, err := measure.ReadSweep(dir); err == nil && sweep.Unfinished() != "" {
+	for i := range loaded.Stored {
+		stored := &loaded.Stored[i]
+		if sweep, err := measure.SweepOf(stored); err == nil && sweep.Unfinished() != "" {
 			c.MarkIncomplete(sweep.Unfinished())
 		}
-		if measure.LacksVerdict(dir, loaded.Records) {
+		if stored.LacksVerdict() {
 			c.MarkIncomplete("the acceptance has not stored a verdict, so no node has passed")
 			c.Propose(conclusion.StepUnfinished, "repeat busbw accept, unless it is still running")
 		}

@@ -14,6 +14,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 )
@@ -212,7 +213,7 @@ func TestAWarningOfAnotherFileGoesBeforeAPassedAcceptance(t *testing.T) {
 	if err := errors.Join(err, os.WriteFile(name, append([]byte(log), table...), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	sockets, err := imports.Load(name)
+	sockets, err := inputs.Read([]string{name}, inputs.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

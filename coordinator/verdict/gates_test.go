@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/render"
@@ -77,11 +78,11 @@ func loadText(t *testing.T, text string) imports.Loaded {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	loaded, err := imports.Load(path)
+	loaded, err := inputs.Read([]string{path}, inputs.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return loaded
+	return loaded.Loaded
 }
 
 func expectStatus(t *testing.T, what, text string, p *profile.Profile, want int) {

@@ -23,7 +23,8 @@ import (
 type PairJudge struct {
 	measure.PairOptions
 	Invocation accept.Invocation
-	IsGiven    func(flag string) bool // nil: no flag was given
+	IsGiven    func(flag string) bool             // nil: no flag was given
+	Beside     map[string][]conclusion.Acceptance // by the path of their main results
 
 	mainTest *PairTable // see judgeSupplement
 }
@@ -62,7 +63,7 @@ func (f *PairJudge) Parsed(g *parse.Input) (all []PairTable, err error) {
 		if all[i], err = f.judgeStored(t, g.Records[t]); err != nil {
 			return nil, err
 		}
-		all[i].nameFailedAcceptance(g.Files[t])
+		all[i].nameFailedAcceptance(g.Files[t], f.Beside[g.Files[t]])
 	}
 	for i, t := range g.Tables {
 		if mainTests[i] >= 0 {

@@ -3,11 +3,11 @@ package verdict
 import (
 	"slices"
 
-	"busbw/coordinator/measure"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -19,7 +19,7 @@ func mainTestOf(g *parse.Input, t *pairs.Table) int {
 		return -1
 	}
 	return slices.IndexFunc(g.Tables, func(other *pairs.Table) bool {
-		_, isMainFile := measure.ReportBeside(g.Files[other])
+		isMainFile := store.IsMainResults(g.Files[other])
 		records := g.Records[other]
 		return isMainFile && len(records) > 0 && records[0].Run == own[0].Run && pairs.KindOf(records).Engine != record.NCCLEngine
 	})
@@ -43,8 +43,8 @@ func (e *PairTable) inform(l *pairs.Limits) {
 }
 
 // nameFailedAcceptance keeps good pairs from clearing nodes that did not pass their acceptance. file holds the table.
-func (e *PairTable) nameFailedAcceptance(file string) {
-	for _, a := range acceptancesBeside([]string{file}, e.Results) {
+func (e *PairTable) nameFailedAcceptance(file string, accepted []conclusion.Acceptance) {
+	for _, a := range accepted {
 		if c := a.Conclusion(); e.End.OK() && (!c.OK() || a.Verdict == record.Unknown) {
 			e.End.AddGaps("the other tests of the acceptance, which did not pass")
 			e.End.Propose(conclusion.StepUndecided, "busbw report "+textfmt.ShellQuote(file))

@@ -11,6 +11,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/textio"
 )
 
 // loopbackOf returns the loopback test of a port of node a, in the run of pairTest("r", …).
@@ -68,7 +69,7 @@ func TestEveryRoundOfPairsHasItsPathJudged(t *testing.T) {
 
 func TestAMinimumForOneDirectionDoesNotMatchBoth(t *testing.T) {
 	const bothAtOnce = `{"nodes": ["a", "b"], "pairs": [{"a": 0, "b": 1, "way": "both", "gb_per_s": 96}]}`
-	input, err := parse.Files([]string{"-"}, strings.NewReader(bothAtOnce))
+	input, err := parse.Files("-", []textio.Source{textio.Stdin(strings.NewReader(bothAtOnce))})
 	if err != nil {
 		t.Fatal(err)
 	}

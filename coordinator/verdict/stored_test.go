@@ -16,6 +16,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/store"
+	"busbw/reports/textio"
 )
 
 // acceptanceDir returns the results file of an acceptance with a verdict.
@@ -210,7 +211,7 @@ func TestAMinimumOfPairsMustMatch(t *testing.T) {
 		{oneWay, 45, 0, true}, {oneWay, 0, 45, true}, {oneWay, 45, 45, false},
 		{undirected, 45, 0, true}, {undirected, 0, 45, true}, {undirected, 45, 45, false},
 	} {
-		input, err := parse.Files([]string{"-"}, strings.NewReader(c.table))
+		input, err := parse.Files("-", []textio.Source{textio.Stdin(strings.NewReader(c.table))})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs/parse"
+	"busbw/reports/textio"
 )
 
 func TestATablePassesALimitOnlyOnEvidence(t *testing.T) {
@@ -44,7 +45,7 @@ func TestATablePassesALimitOnlyOnEvidence(t *testing.T) {
 		"a small board, as stated": {fourGPUs("130.0"), 112, passes},
 		"too slow for any board":   {fourGPUs("100.0"), 0, fails},
 	} {
-		in, err := parse.Files([]string{"-"}, strings.NewReader(c.text))
+		in, err := parse.Files("-", []textio.Source{textio.Stdin(strings.NewReader(c.text))})
 		if err != nil {
 			t.Fatalf("%s: %v", what, err)
 		}

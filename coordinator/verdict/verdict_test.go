@@ -18,6 +18,7 @@ import (
 	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/textio"
 )
 
 // intraRun returns a run of one H100 node that reaches busbw GB/s. The limit of its profile is 345.
@@ -154,7 +155,7 @@ func TestVerdictsOfARun(t *testing.T) {
 func TestPairsAreJudgedByTheirMinimum(t *testing.T) {
 	var tables []PairTable
 	for _, minimum := range []float64{47, 49, 47} {
-		input, err := parse.Files([]string{"-"}, strings.NewReader("a b 48\na c 48\na d 48\nb c 48\nb d 48\nc d 48\n"))
+		input, err := parse.Files("-", []textio.Source{textio.Stdin(strings.NewReader("a b 48\na c 48\na d 48\nb c 48\nb d 48\nc d 48\n"))})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -63,7 +63,7 @@ func FromFindings(fs []record.Finding, next string) Conclusion {
 	c.AddUnjudged(describeGaps(fs))
 	benchmark := slices.IndexFunc(fs, isUnjudgedBenchmark)
 	if benchmark >= 0 {
-		c.Data = "not checked: the input holds a benchmark table or error, which only busbw import judges"
+		c.Data = "not checked: the input holds a benchmark table or error, which only busbw report judges"
 		c.Propose(StepDecide, textfmt.Printable(fs[benchmark].Remedy))
 	}
 	if c.Verdict != record.Fail && c.Verdict != record.Warn {

@@ -341,7 +341,7 @@ func All() []Entry {
 			"the processes of an imported benchmark ran separately, not as one communicator"},
 		{SlowDevice, Node, Measured, Check, traffic, state, "a device in imported perftest results is slower than the others"},
 		{Output, Setup, Reported, Check, noPart, setting, "saved output that is truncated, repeated or not recognized"},
-		{Benchmark, Setup, Reported, Check, noPart, setting, "saved output has a benchmark's results, which only busbw import judges"},
+		{Benchmark, Setup, Reported, Check, noPart, setting, "saved output has a benchmark's results, which only busbw report judges"},
 
 		{NodeMissing, Setup, Reported, Check, noPart, setting, "fewer workers joined than expected"},
 		{NodeAnswer, Setup, Reported, Check, worker, state, "a worker did not respond"},

@@ -17,11 +17,8 @@ package imports
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"slices"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/imports/inspector"
@@ -46,6 +43,7 @@ type Text struct {
 	More        int   // runs beyond the first 1000, which are not listed
 	Findings    []record.Finding
 	Attachments conclusion.Attachments // the contents of a JSON report of busbw check, topo or accept
+	Report      []byte                 // the text of that report
 	Warnings    []string               // "name:line: text" for what was skipped or is doubtful
 	Calls       []*PerfCall            // where each perftest ran
 	IsLog       bool                   // it is lines of text, which may include the output of other tools
@@ -78,7 +76,7 @@ const (
 	Unreadable = parser.Unreadable // it has rows, but none could be parsed
 )
 
-// Loaded is the contents of a file.
+// Loaded is the contents of one or more files.
 type Loaded struct {
 	Results     []record.Result        // the measurements
 	Records     []record.Result        // also the incidents, and failures that were measured again
@@ -86,8 +84,8 @@ type Loaded struct {
 	Warnings    []string
 	Ends        Ends // how the runs of a log ended
 
-	Subdirectories []string // that were read in place of a directory
-	LeftOut        []string // a line for each directory of which something was not read; Warnings has them too
+	Stored []store.Output          // the directories of sweeps and acceptances
+	Beside []conclusion.Acceptance // those of which only the main results are among the files
 }
 
 // SelectResults sets Results from Records. It must follow each change to them, because Results may be a copy.
@@ -95,102 +93,42 @@ func (l *Loaded) SelectResults() {
 	l.Results = record.WithoutRetried(record.WithoutIncidents(l.Records))
 }
 
-// Load reads a whole file into memory: a results file, another benchmark's text or JSON, or a JSON report of
-// busbw check, topo or accept. The file may be compressed. The name "-" means standard input.
-func Load(name string) (Loaded, error) { return LoadChecked(name, nil) }
-
-// LoadChecked is like [Load], and adds what a checker finds in a log. checker may be nil.
-func LoadChecked(name string, checker Checker) (l Loaded, err error) {
-	var held store.MemoryBudget
-	const maxBlock = 1024
-	var blocks [][]record.Result // a single slice would be copied each time it grows
-	text, err := CheckedFile(name, checker, func(r record.Result) error {
-		if err := held.Add(&r); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		if n := len(blocks); n == 0 || len(blocks[n-1]) == maxBlock {
-			blocks = append(blocks, nil)
-		}
-		last := &blocks[len(blocks)-1]
-		*last = append(*last, r)
-		return nil
-	})
-	l.Records = slices.Concat(blocks...)
-	l.SelectResults()
-	if text != nil {
-		l.Attachments, l.Warnings = text.Attachments, text.Warnings
-		l.Ends.Add(text)
-		for _, w := range text.Runs {
-			for _, n := range w.Notes {
-				l.Warnings = append(l.Warnings, w.Run+": "+n)
-			}
-		}
-		l.Warnings = textio.MergeWarnings(l.Warnings)
-	}
-	return l, err
-}
-
-// File is [Read] for a file, for standard input if name is "-", or for a directory of NCCL Inspector dumps.
-func File(name string, emit func(record.Result) error) (*Text, error) {
-	return CheckedFile(name, nil, emit)
-}
-
-// CheckedFile is like [File], and adds what a checker finds in a log. checker may be nil.
-func CheckedFile(name string, checker Checker, emit func(record.Result) error) (*Text, error) {
-	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		return readDir(name, emit)
-	}
-	in, err := textio.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	defer in.Close()
-	shown := name
-	if name == "-" {
-		shown = "stdin"
+// ReadChecked is like [Read], and adds what a checker finds in a log. "-" is the path of standard input.
+func ReadChecked(in *textio.Text, path string, checker Checker, emit func(record.Result) error) (*Text, error) {
+	name := path
+	if path == "-" {
+		name = "stdin"
 	}
 	if checker == nil {
-		return Read(in, shown, emit)
+		return Read(in, name, emit)
 	}
 	in.Tee(checker) // a pipe cannot be read twice
-	text, err := Read(in, shown, emit)
+	text, err := Read(in, name, emit)
 	if text != nil && !text.IsEmpty() && !text.Own {
-		text.check(name, checker)
+		text.check(path, checker)
 	}
 	return text, err
 }
 
-// ErrNoDumps means that a directory holds no dumps of NCCL Inspector.
-var ErrNoDumps = errors.New("a directory without dumps of NCCL Inspector")
-
-// HasDumps reports whether a directory holds a dump of NCCL Inspector.
-func HasDumps(path string) bool {
-	dir, err := inspector.OpenDir(path)
-	if err != nil {
-		return false
-	}
-	defer dir.Close()
-	_, _ = dir.Read(make([]byte, 1)) // it skips to the first dump
-	return dir.Found
+// HasDumps reports whether any of the files is a dump of NCCL Inspector.
+func HasDumps(files []textio.Source) bool {
+	dumps := inspector.NewDumps(files)
+	defer dumps.Close()
+	_, _ = dumps.Read(make([]byte, 1)) // it skips to the first dump
+	return dumps.Found
 }
 
-// readDir reads the dumps that NCCL Inspector wrote for a job, one file per process, as one text.
-func readDir(path string, emit func(record.Result) error) (*Text, error) {
-	dir, err := inspector.OpenDir(path)
-	if err != nil {
-		return nil, err
-	}
-	defer dir.Close()
-	text, err := Read(dir, path, emit)
+// ReadDumps is [Read] for the dumps that NCCL Inspector wrote for a job, one file per process. It skips other files.
+func ReadDumps(files []textio.Source, name string, emit func(record.Result) error) (*Text, error) {
+	dumps := inspector.NewDumps(files)
+	defer dumps.Close()
+	text, err := Read(dumps, name, emit)
 	if err == nil && text.Records == 0 {
-		if !dir.Found {
-			text = nil // nothing was read, so there is nothing to describe
-		}
-		err = fmt.Errorf("%s is %w; give the files in it (busbw check --from compares captures of nodes)", path, ErrNoDumps)
+		err = fmt.Errorf("%s: its dumps of NCCL Inspector have no collective", name)
 	}
-	if text != nil && dir.Truncated > 0 {
+	if text != nil && dumps.Truncated > 0 {
 		text.Warnings = append(text.Warnings,
-			fmt.Sprintf("%s: skipped the truncated last record of %s", path, textfmt.Count(dir.Truncated, "file")))
+			fmt.Sprintf("%s: skipped the truncated last record of %s", name, textfmt.Count(dumps.Truncated, "file")))
 	}
 	return text, err
 }
@@ -216,7 +154,9 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 		text.Warnings, err = readRecords(sink, in)
 	case formatReport:
 		text.Own = true
-		text.Attachments, err = store.ReadAttachments(in, name)
+		if text.Report, err = store.ReadReportText(in, name); err == nil {
+			text.Attachments, err = store.ParseAttachments(text.Report, name)
+		}
 	case formatJSON:
 		text.straggler, err = readJSON(sink, in)
 	case formatText:

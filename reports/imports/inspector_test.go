@@ -2,13 +2,12 @@ package imports
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"busbw/reports/compare"
 	"busbw/reports/record"
+	"busbw/reports/textio"
 )
 
 // dump returns what NCCL Inspector writes for one rank of a job in which the rank late arrives last.
@@ -34,18 +33,12 @@ func dump(rank, late int) string {
 
 // A directory with one dump per process is read as one job.
 func TestInspector(t *testing.T) {
-	dir := t.TempDir()
+	files := []textio.Source{textio.Stdin(strings.NewReader("# not one\n"))}
 	for rank := range 8 {
-		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("node%d-pid%d.log", rank/4, rank)), []byte(dump(rank, 5)),
-			0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := os.WriteFile(filepath.Join(dir, "README.md"), []byte("# not one\n"), 0o644); err != nil {
-		t.Fatal(err)
+		files = append(files, textio.Stdin(strings.NewReader(dump(rank, 5))))
 	}
 	var all []record.Result
-	text, err := File(dir, func(r record.Result) error { all = append(all, r); return nil })
+	text, err := ReadDumps(files, "job", func(r record.Result) error { all = append(all, r); return nil })
 	if err != nil || len(all) != 2 || len(text.Runs) != 1 || text.Bad() {
 		t.Fatalf("%d records, %+v, %v", len(all), text, err)
 	}
@@ -61,8 +54,8 @@ func TestInspector(t *testing.T) {
 		"straggler rank 5 of 8 on node1: the other ranks spend 75 %") {
 		t.Error(notes)
 	}
-	if text, err := File(t.TempDir(), nil); text != nil || err == nil || !strings.Contains(err.Error(), "give the files in it") {
-		t.Errorf("a folder without dumps: %+v, %v", text, err)
+	if HasDumps([]textio.Source{textio.Stdin(strings.NewReader("# not one\n"))}) {
+		t.Error("a text is taken for a dump")
 	}
 
 	// A job can be compared with an acceptance test, which has other sizes and element types.
@@ -110,11 +103,8 @@ NCCL DIAG NCCL diagnostics completed in 812.0 ms across 16 ranks
 // A dump is recognized by its marker, even if no event is near its beginning.
 func TestDumpWithLateEvents(t *testing.T) {
 	marker, events, _ := strings.Cut(markedDump("AllReduce", 900), "\n")
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "dump"), []byte(strings.Repeat(marker+"\n", 100)+events), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if l, err := Load(dir); err != nil || len(l.Results) != 1 {
-		t.Errorf("got %d results, %v", len(l.Results), err)
+	file := textio.Stdin(strings.NewReader(strings.Repeat(marker+"\n", 100) + events))
+	if text, err := ReadDumps([]textio.Source{file}, "job", func(record.Result) error { return nil }); err != nil || text.Records != 1 {
+		t.Errorf("got %+v, %v", text, err)
 	}
 }

@@ -167,7 +167,6 @@ func (l *logReader) finish() {
 			strings.Join(l.unknownTable.Columns, ", "))
 	default:
 		l.Warn(l.LineNo, "unrecognized input: expected the output of nccl-tests, rccl-tests, %s, or a results file; "+
-			"use busbw check --from for the output of ibstat, lspci and similar tools, and busbw pairs --from for tables of "+
-			"pairs", toolNames())
+			"busbw report also reads pair tables, and the output of ibstat, lspci and similar tools", toolNames())
 	}
 }

@@ -3,7 +3,6 @@ package imports
 import (
 	"encoding/json"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"busbw/reports/compare"
 	"busbw/reports/record"
+	"busbw/reports/textio"
 )
 
 // Each damaged or edited log gives the expected summary and verdict.
@@ -135,13 +135,9 @@ func TestPerftestsCompared(t *testing.T) {
 }
 
 func TestKilledJob(t *testing.T) {
-	dir, whole := t.TempDir(), markedDump("AllReduce", 900, 300)
-	for name, text := range map[string]string{"/a": whole[:len(whole)/2-9], "/b": whole[len(whole)/2:]} {
-		if err := os.WriteFile(dir+name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	text, err := readDir(dir, func(record.Result) error { return nil })
+	whole := markedDump("AllReduce", 900, 300)
+	files := []textio.Source{textio.Stdin(strings.NewReader(whole[:len(whole)/2-9])), textio.Stdin(strings.NewReader(whole[len(whole)/2:]))}
+	text, err := ReadDumps(files, "job", func(record.Result) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}

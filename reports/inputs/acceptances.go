@@ -2,7 +2,6 @@ package inputs
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -10,35 +9,20 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/store"
-	"busbw/reports/textio"
 )
 
-// The files by which the directory of an acceptance is known.
-const (
-	acceptanceReport  = "report.json"
-	acceptanceResults = "results.jsonl.zst"
-)
-
-// maxReportBytes is the limit of package store for a report.
-const maxReportBytes = 512 << 20
-
-// HasReport reports whether dir holds the report of an acceptance.
-func HasReport(dir string) bool {
-	info, err := os.Stat(filepath.Join(dir, acceptanceReport))
-	return err == nil && info.Mode().IsRegular()
-}
-
-// ReadReportText returns the JSON text of the report in dir, however it was saved.
-func ReadReportText(dir string) ([]byte, error) {
-	in, err := textio.Open(filepath.Join(dir, acceptanceReport))
-	if err != nil {
-		return nil, err
+// AcceptanceBeside returns the acceptance that has judged the records of a file, if its report lies beside that. The records alone do
+// not show a lost node or an interrupt, nor that a refused test was expected.
+func AcceptanceBeside(path string, records []record.Result) ([]conclusion.Acceptance, error) {
+	report := filepath.Join(filepath.Dir(path), store.AcceptanceReport)
+	isOfAcceptance := func(r record.Result) bool { return r.Verb == record.AcceptVerb }
+	if path == "-" || !slices.ContainsFunc(records, isOfAcceptance) || !exists(report) {
+		return nil, nil
 	}
-	defer in.Close()
-	return in.All(maxReportBytes)
+	set, err := Read([]string{report}, Options{})
+	return set.Attachments.Accepted, err
 }
 
 // FindAcceptance returns the label and the directory of the acceptance that an argument of a comparison names: by its
@@ -48,13 +32,13 @@ func FindAcceptance(arg string) (label, dir string, ok bool) {
 	if _, err := os.Stat(arg); !labelled || label == "" || !errors.Is(err, fs.ErrNotExist) {
 		label, dir = "", arg
 	}
-	if name := filepath.Base(dir); name == acceptanceReport || name == acceptanceResults {
+	if name := filepath.Base(dir); name == store.AcceptanceReport || name == store.AcceptanceResults {
 		dir = filepath.Dir(dir)
 	}
 	if label == "" {
 		label = defaultLabel(dir)
 	}
-	return label, dir, HasReport(dir)
+	return label, dir, exists(filepath.Join(dir, store.AcceptanceReport))
 }
 
 // NetworkFiles returns the results of the network of each rack acceptance that the arguments name. ReadVariant leaves them out.
@@ -62,29 +46,9 @@ func NetworkFiles(args []string) (paths []string) {
 	for _, arg := range args {
 		_, dir, ok := FindAcceptance(arg)
 		path := filepath.Join(dir, store.NetworkFile)
-		if _, err := os.Stat(path); ok && err == nil {
+		if ok && exists(path) {
 			paths = append(paths, path)
 		}
 	}
 	return paths
-}
-
-// ErrNoAcceptance means that a report is unreadable, or is that of another command, such as busbw check.
-var ErrNoAcceptance = errors.New("it is not the report of an acceptance")
-
-// ReadAcceptance reads the report and the results in dir. An acceptance that could measure nothing has no results.
-func ReadAcceptance(dir string) (report conclusion.Acceptance, results []record.Result, warnings []string, err error) {
-	path := filepath.Join(dir, acceptanceReport)
-	l, err := imports.Load(path)
-	if err != nil {
-		return report, nil, append(l.Warnings, "left out: "+err.Error()), fmt.Errorf("%s: %w", path, ErrNoAcceptance)
-	}
-	if len(l.Attachments.Accepted) == 0 {
-		return report, nil, nil, fmt.Errorf("%s: %w", path, ErrNoAcceptance)
-	}
-	results, warnings, err = readResultsDir(dir)
-	if errors.Is(err, errNoResults) {
-		err = nil
-	}
-	return l.Attachments.Accepted[0], results, slices.Concat(leftOutOf(dir, false, nil), l.Warnings, warnings), err
 }

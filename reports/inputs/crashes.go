@@ -8,19 +8,58 @@ import (
 	"busbw/reports/record"
 )
 
-// FailedLaunch returns the record that stands for a log that failed before it showed a test.
-func FailedLaunch(path, failure string) record.Result {
+// failedLaunch returns the record that stands for a log that failed before it showed a test.
+func failedLaunch(name, failure string) record.Result {
 	return record.Result{
-		Run: path, Op: record.UnknownOp, Source: record.ImportedSource, Error: failure, Stated: &record.Stated{Cut: true, Crash: failure},
+		Run: name, Op: record.UnknownOp, Source: record.ImportedSource, Error: failure, Stated: &record.Stated{Cut: true, Crash: failure},
 	}
 }
 
-// LoadWithFailure reads one file, and returns why its job failed, or "". The results of that job are marked.
-func LoadWithFailure(path string) (l imports.Loaded, failure string, err error) {
-	l, err = imports.Load(path)
-	failure = l.Ends.Failure(l.Results)
-	markCrash(l.Results, failure)
-	return l, failure, err
+func failureOf(text *imports.Text, results []record.Result) string {
+	var ends imports.Ends
+	ends.Add(text)
+	return ends.Failure(results)
+}
+
+// Storable returns the records of a text as a results file keeps them: with what the text says about its job. If that failed before
+// its first test, one record stands for it.
+func Storable(records []record.Result, text *imports.Text) []record.Result {
+	records = slices.Clone(records)
+	if failure := failureOf(text, nil); text.Records == 0 && failure != "" {
+		records = append(records, failedLaunch(text.Name, failure))
+	}
+	text.Annotate(records)
+	return records
+}
+
+// Results returns the measurements of a file, and why its job failed, or "". It marks the results of that job.
+func (f *File) Results() (results []record.Result, failure string) {
+	results = record.WithoutRetried(record.WithoutIncidents(f.Records))
+	failure = failureOf(f.Text, results)
+	markCrash(results, failure)
+	return results, failure
+}
+
+// launches returns the results of each file for a comparison, in which a job without a usable test counts too.
+func (s *Set) launches() (byFile [][]record.Result) {
+	var ends imports.Ends
+	for i := range s.Files {
+		f := &s.Files[i]
+		results, failure := f.Results()
+		isListedLog := !f.Named && !f.Text.Own
+		lacksRanks := slices.ContainsFunc(results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" })
+		if failure != "" && (len(results) == 0 || isListedLog && lacksRanks) {
+			results = []record.Result{failedLaunch(f.Path, failure)}
+		}
+		if f.Named || isListedLog {
+			ends.Add(f.Text)
+		}
+		byFile = append(byFile, results)
+	}
+	for _, results := range byFile {
+		ends.MarkFailed(results) // a log that failed may lack whole tests
+	}
+	return byFile
 }
 
 // markCrash charges the failure of a file, if any, to its last test, unless one of its tests already accounts for it.
@@ -38,14 +77,4 @@ func markCrash(results []record.Result, failure string) {
 			stated.Crash, r.Stated = failure, &stated
 		}
 	}
-}
-
-// storedFailure returns the first failure of the logs from which results were imported, or "".
-func storedFailure(results []record.Result) string {
-	for i := range results {
-		if failure := results[i].LogFailure(); failure != "" {
-			return failure
-		}
-	}
-	return ""
 }

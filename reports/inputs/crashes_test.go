@@ -61,8 +61,12 @@ func TestLoadNamesTheFailureOfAJob(t *testing.T) {
 		if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		l, failure, err := LoadWithFailure(path)
-		if err != nil || (failure != "") != want.hasFailure || (l.Results[0].Stated.Crash != "") != want.hasCrashed {
+		set, err := Read([]string{path}, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		results, failure := set.Files[0].Results()
+		if (failure != "") != want.hasFailure || (results[0].Stated.Crash != "") != want.hasCrashed {
 			t.Errorf("failure %q, %v; expected %+v of\n%s", failure, err, want, log)
 		}
 	}
@@ -99,8 +103,9 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 				}
 				g := compare.ApplyGate(c, 0.05)
 				contradicts := g.Regressions == nil && strings.Contains(g.Conclusion.Behind, " failed")
-				mayHang := !launch.crashed && n.exceeds && n.after > 1 && strings.TrimSuffix(launch.log, timeLimit) == cutLog
-				if (g.Regressions != nil) != (launch.crashed && n.exceeds) || (g.Undecided != "") != mayHang || contradicts || len(c.Differ) > 0 {
+				crashed := launch.crashed || oneFile && launch.log == cutLog // the next test begins, so the log was not merely cut
+				mayHang := !crashed && n.exceeds && n.after > 1 && strings.TrimSuffix(launch.log, timeLimit) == cutLog
+				if (g.Regressions != nil) != (crashed && n.exceeds) || (g.Undecided != "") != mayHang || contradicts || len(c.Differ) > 0 {
 					t.Errorf("%s, %d against %d, one file %t: regressions %q, undecided %q, findings %q, differs %v",
 						name, n.after, n.before, oneFile, g.Regressions, g.Undecided, g.Conclusion.Behind, c.Differ)
 				}

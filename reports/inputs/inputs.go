@@ -1,10 +1,18 @@
-// Package inputs turns the file arguments of busbw report and busbw compare into results. An argument may name a
-// results file, another benchmark's log, a directory, standard input, or one run of a file.
+// Package inputs is the way in for every command that reads files. It turns arguments into files, and files into values.
 //
-// This package is not API. Other programs use package reports.
+// A directory has two meanings. For [Read], it is a set of results: its results files, or else its logs, or else those of its
+// subdirectories. For [Find], it is a tree whose paths name nodes. All other rules are shared:
+//   - Hidden entries are skipped.
+//   - A link to a file is that file, and counts once.
+//   - A link to a directory is named and not followed, because a copy of a machine can point into the live /sys.
+//   - An input that cannot be opened is an error.
+//   - A warning names what is left out.
+//
+// This package is not API.
 package inputs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,37 +20,94 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
+	"busbw/reports/textio"
 )
 
-// Load reads files and directories for one report; see [Expand]. After an error, the result still has the warnings so far.
-func Load(names []string) (imports.Loaded, error) {
-	return LoadChecked(names, func() imports.Checker { return nil })
+// ErrNoResults means that an argument stands for nothing that could be read.
+var ErrNoResults = errors.New("no results in it")
+
+// Options configure [Read]. Each may be zero.
+type Options struct {
+	MaxResultsFiles int                    // of one directory
+	Skip            []fs.FileInfo          // files and subdirectories that no directory stands for
+	NewChecker      func() imports.Checker // for each log
+	Others          OtherReader
+
+	// Store gets the records of each file, with its text. With it, records beyond the limits of memory are no error: it then gets them
+	// in parts, of which only the last has the text, and [Set.TooLarge] is set.
+	Store func(records []record.Result, text *imports.Text) error
 }
 
-// LoadChecked is like [Load], and has a new checker read each log.
-func LoadChecked(names []string, newChecker func() imports.Checker) (all imports.Loaded, err error) {
-	files, leftOut, err := Expand(names)
-	all.LeftOut, all.Warnings = leftOut, asOneWarning(leftOut)
-	if err != nil {
-		return all, err
-	}
-	all.Subdirectories = subdirectoriesOf(files, names)
-	var parts [][]record.Result
-	for _, file := range files {
-		l, err := imports.LoadChecked(file, newChecker())
-		all.Warnings = append(all.Warnings, l.Warnings...)
-		if err != nil {
-			return all, err
+// An OtherReader reads the inputs that are neither results nor logs. It is offered such files if they were named, and all files of a
+// directory that has no results or logs at any depth.
+type OtherReader interface {
+	// Read reports whether it has recognized a file.
+	Read(textio.Source) bool
+	// Recognizes looks only at the beginning of a file that is left out.
+	Recognizes(textio.Source) bool
+}
+
+// A File is a file that has been parsed, or a directory of NCCL Inspector's dumps.
+type File struct {
+	Path    string
+	Named   bool
+	Text    *imports.Text
+	Records []record.Result
+	Beside  []conclusion.Acceptance // that has judged its records, unless the report is among the files
+
+	source textio.Source
+	err    error
+}
+
+// A Set is what the arguments of a command hold.
+type Set struct {
+	imports.Loaded // of all files
+
+	Files    []File
+	Strays   []File   // texts without results in directories of logs
+	LeftOut  []string // a line for each directory of which something was not read; Warnings has them too
+	TooLarge error    // why the records are missing, if only Options.Store got them
+}
+
+// Read parses files, directories and "-", each file once. After an error, the set still has the files and warnings so far.
+func Read(args []string, o Options) (*Set, error) {
+	r := reader{Options: o, named: absolutePaths(args)}
+	err := r.readAll(args)
+	s := &r.set
+	if s.TooLarge != nil {
+		for i := range s.Files {
+			s.Files[i].Records = nil
 		}
-		parts = append(parts, l.Records)
-		all.Ends.Join(l.Ends)
-		all.Attachments.Add(l.Attachments)
+	}
+	stored := s.Stored
+	s.Loaded = Join(s.Files)
+	s.Stored, s.Warnings = stored, slices.Concat(asOneWarning(s.LeftOut), r.warnings, s.Warnings)
+	s.shareRecords()
+	if err == nil && !s.Ends.HasContent() && s.Attachments.Empty() && !r.hasOthers {
+		err = fmt.Errorf("%s: %w", strings.Join(args, ", "), ErrNoResults)
+	}
+	return s, err
+}
+
+// Join returns the contents of files as one.
+func Join(files []File) (all imports.Loaded) {
+	var parts [][]record.Result
+	for i := range files {
+		f := &files[i]
+		if len(f.Records) > 0 {
+			parts = append(parts, f.Records)
+		}
+		all.Ends.Add(f.Text)
+		all.Attachments.Add(f.Text.Attachments)
+		all.Warnings = append(all.Warnings, f.warnings()...)
+		if store.IsMainResults(f.Path) {
+			all.Beside = append(all.Beside, f.Beside...)
+		}
 	}
 	if len(parts) == 1 {
 		all.Records = parts[0] // avoid a copy in the usual case
@@ -50,118 +115,166 @@ func LoadChecked(names []string, newChecker func() imports.Checker) (all imports
 		all.Records = slices.Concat(parts...)
 	}
 	all.SelectResults()
-	if !all.Ends.HasContent() && all.Attachments.Empty() {
-		return all, fmt.Errorf("%s: %w", strings.Join(names, ", "), errNoResults)
-	}
-	return all, nil
+	return all
 }
 
-// subdirectoriesOf returns the directories of files that are directly below one of names, and are not named themselves.
-func subdirectoriesOf(files, names []string) []string {
-	names = sliceutil.Map(names, filepath.Clean)
-	return sliceutil.Filter(sliceutil.Distinct(sliceutil.Map(files, filepath.Dir)), func(dir string) bool {
-		return slices.Contains(names, filepath.Dir(dir)) && !slices.Contains(names, dir)
+func (f *File) warnings() []string {
+	all := slices.Clone(f.Text.Warnings)
+	for i := range f.Text.Runs {
+		for _, note := range f.Text.Runs[i].Notes {
+			all = append(all, f.Text.Runs[i].Run+": "+note)
+		}
+	}
+	return textio.MergeWarnings(all)
+}
+
+// shareRecords gives each file and each stored directory its part of all records, so that they are in memory once.
+func (s *Set) shareRecords() {
+	byPath, rest := map[string][]record.Result{}, s.Records
+	for i := range s.Files {
+		f := &s.Files[i]
+		n := len(f.Records)
+		f.Records, rest = rest[:n:n], rest[n:]
+		byPath[f.Path] = f.Records
+	}
+	for i := range s.Stored {
+		s.Stored[i].Records = byPath
+	}
+}
+
+// A reader builds a set.
+type reader struct {
+	Options
+	set       Set
+	named     map[string]bool // the absolute paths of the arguments
+	warnings  []string
+	stored    int // the number of files that Store has got
+	hasOthers bool
+	hasReport bool
+}
+
+func (r *reader) readAll(args []string) error {
+	for _, arg := range args {
+		read := r.readNamed
+		if isDir(arg) {
+			read = r.readDirectory
+		}
+		if err := read(arg); err != nil {
+			return err
+		}
+	}
+	return r.storeFiles()
+}
+
+func (r *reader) readNamed(path string) error {
+	source := namedSource(path, os.Stdin)
+	if r.Others != nil && isStream(path) {
+		stream, err := openStream(path)
+		if err != nil {
+			return err
+		}
+		defer stream.Close()
+		source.Open = stream.replay
+	}
+	f := r.parse(source, new(store.MemoryBudget))
+	if r.Others != nil && f.isBlank() && r.Others.Read(source) {
+		r.hasOthers = true
+		return nil
+	}
+	if report := filepath.Join(filepath.Dir(path), store.AcceptanceReport); !r.named[absolute(report)] {
+		var err error
+		if f.Beside, err = AcceptanceBeside(path, f.Records); err != nil {
+			r.warnings = append(r.warnings, fmt.Sprintf("%v; cannot tell whether these nodes were accepted", err))
+		}
+	}
+	return r.add(f)
+}
+
+// add adds a file to the set, and returns its error.
+func (r *reader) add(f File) error {
+	if f.Text != nil {
+		r.set.Files = append(r.set.Files, f)
+	}
+	return f.err
+}
+
+// parse reads one file, and counts its records against budget.
+func (r *reader) parse(source textio.Source, budget *store.MemoryBudget) File {
+	return r.collect(source, budget, func(emit func(record.Result) error) (*imports.Text, error) {
+		in, err := source.Open()
+		if err != nil {
+			return nil, err
+		}
+		defer in.Close()
+		var checker imports.Checker
+		if r.NewChecker != nil {
+			checker = r.NewChecker()
+		}
+		return imports.ReadChecked(in, source.Path, checker, emit)
 	})
 }
 
-var errNoResults = errors.New("no results in it")
-
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}
-
-// readResultsDir reads the results files of a directory in the order of their names.
-func readResultsDir(dir string) (all []record.Result, warnings []string, err error) {
-	files, warnings, err := readResultsFiles(dir, nil)
-	for _, f := range files {
-		all = append(all, f.results...)
-	}
-	return all, warnings, err
-}
-
-// A resultsFile is a file that has results.
-type resultsFile struct {
-	path    string
-	time    time.Time // of its first record, or of the file if no record has a time, as for results prune
-	results []record.Result
-}
-
-// readResultsFiles reads the results files of a directory in the order of their names, except those in skip.
-func readResultsFiles(dir string, skip []fs.FileInfo) (all []resultsFile, warnings []string, err error) {
-	files, err := store.ReadDirectory(dir)
-	if err != nil {
-		return nil, nil, fmt.Errorf("directory of results: %w", err)
-	}
-	for _, path := range files.Results {
-		info, err := os.Stat(path)
-		if err != nil {
-			return nil, warnings, err
-		}
-		if slices.ContainsFunc(skip, func(s fs.FileInfo) bool { return os.SameFile(s, info) }) {
-			continue
-		}
-		results, more, err := store.ReadFile(path)
-		if err != nil {
-			return nil, warnings, err
-		}
-		warnings = append(warnings, more...)
-		markCrash(results, storedFailure(results))
-		f := resultsFile{path: path, results: record.WithoutRetried(record.WithoutIncidents(results))}
-		if f.time, _ = record.Period(results); f.time.IsZero() {
-			f.time = info.ModTime()
-		}
-		if len(f.results) > 0 {
-			all = append(all, f)
-		}
-	}
-	if len(all) == 0 {
-		return nil, warnings, fmt.Errorf("%s: %w (expected .jsonl or .jsonl.zst files)", dir, errNoResults)
-	}
-	return all, warnings, nil
-}
-
-// readLogDir reads a directory of NCCL Inspector dumps, or else of other benchmarks' logs.
-func readLogDir(dir string) (all []record.Result, warnings []string, err error) {
-	dumps, dumpsErr := imports.Load(dir)
-	if !errors.Is(dumpsErr, imports.ErrNoDumps) {
-		return dumps.Results, dumps.Warnings, dumpsErr
-	}
-	files, err := store.ReadDirectory(dir)
-	if err != nil {
-		return nil, nil, err
-	}
-	var budget store.MemoryBudget
-	var ends imports.Ends
-	var failed []record.Result // the launches without a usable test
-	for _, path := range slices.Concat(files.Results, files.Others) {
-		l, err := imports.Load(path)
-		if err != nil {
-			warnings = append(warnings, "left out: "+err.Error())
-			continue
-		}
-		failure := l.Ends.Failure(l.Results)
-		lacksRanks := slices.ContainsFunc(l.Results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" })
-		if failure != "" && (len(l.Results) == 0 || lacksRanks) {
-			failed = append(failed, FailedLaunch(path, failure))
-		}
-		markCrash(l.Results, failure)
-		if lacksRanks {
-			warnings = append(warnings, path+" is left out: without its number of ranks it cannot be matched with other logs")
-			continue
-		}
-		for i := range l.Results {
-			if err := budget.Add(&l.Results[i]); err != nil {
-				return nil, nil, fmt.Errorf("%s: %w", dir, err)
+// collect returns the file that parse reads.
+func (r *reader) collect(source textio.Source, budget *store.MemoryBudget, parse parseFunc) File {
+	const maxBlock = 1024
+	var blocks [][]record.Result // a single slice would be copied each time it grows
+	f := File{Path: source.Path, Named: source.Named, source: source}
+	f.Text, f.err = parse(func(result record.Result) error {
+		if err := budget.Add(&result); err != nil {
+			if err := r.spill(blocks, fmt.Errorf("%s: %w", source.Path, err)); err != nil {
+				return stopError{err}
 			}
+			blocks, *budget = nil, store.MemoryBudget{}
 		}
-		all = append(all, l.Results...)
-		warnings = append(warnings, l.Warnings...)
-		ends.Join(l.Ends)
+		if n := len(blocks); n == 0 || len(blocks[n-1]) == maxBlock {
+			blocks = append(blocks, nil)
+		}
+		last := &blocks[len(blocks)-1]
+		*last = append(*last, result)
+		return nil
+	})
+	f.Records = slices.Concat(blocks...)
+	if f.Text != nil && len(f.Text.Attachments.Accepted) > 0 && !r.hasReport {
+		r.hasReport = true
+	} else if f.Text != nil {
+		f.Text.Report = nil // only a single acceptance is shown from its text, which can be large
 	}
-	if len(all)+len(failed) == 0 {
-		return nil, warnings, dumpsErr
-	}
-	ends.MarkFailed(all) // a log that failed may lack whole tests
-	return append(all, failed...), warnings, nil
+	return f
 }
+
+type parseFunc func(emit func(record.Result) error) (*imports.Text, error)
+
+// A stopError ends the reading, whatever the file holds.
+type stopError struct{ error }
+
+func (e stopError) Unwrap() error { return e.error }
+
+// spill passes all records so far to Store, because they exceed the limits of memory. blocks are those of the current file.
+func (r *reader) spill(blocks [][]record.Result, exceeded error) error {
+	if r.Store == nil {
+		return exceeded
+	}
+	r.set.TooLarge = exceeded
+	err := r.storeFiles()
+	for _, block := range blocks {
+		err = cmp.Or(err, r.Store(block, nil))
+	}
+	return err
+}
+
+// storeFiles passes the files that it has not passed yet to Store.
+func (r *reader) storeFiles() error {
+	for ; r.Store != nil && r.stored < len(r.set.Files); r.stored++ {
+		f := &r.set.Files[r.stored]
+		if err := r.Store(f.Records, f.Text); err != nil {
+			return err
+		}
+		if r.set.TooLarge != nil {
+			f.Records = nil
+		}
+	}
+	return nil
+}
+
+// isBlank reports whether a file is a text in which the parsers of results and logs have found nothing.
+func (f *File) isBlank() bool { return f.Text != nil && !f.Text.Own && f.Text.IsEmpty() }

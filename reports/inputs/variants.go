@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"busbw/reports/compare"
-	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -29,7 +29,7 @@ func ReadVariant(arg string) (s compare.Side, warnings []string, err error) {
 	s.Label = label
 	s.Results, warnings, err = readPath(path)
 	if err == nil && len(s.Results) == 0 {
-		err = fmt.Errorf("%s: %w", path, errNoResults)
+		err = fmt.Errorf("%s: %w", path, ErrNoResults)
 	}
 	return s, warnings, err
 }
@@ -51,38 +51,25 @@ func defaultLabel(path string) string {
 
 // readPath reads FILE, FILE#N, DIR or "-".
 func readPath(path string) (results []record.Result, warnings []string, err error) {
-	if path != "-" && isDir(path) {
-		results, warnings, err = readResultsDir(path)
-		readsLogs := errors.Is(err, errNoResults)
-		if readsLogs {
-			results, warnings, err = readLogDir(path)
-		}
-		return results, append(leftOutOf(path, readsLogs, nil), warnings...), err
-	}
 	file, n, err := cutRunNumber(path)
 	if err != nil {
 		return nil, nil, err
 	}
-	l, err := imports.Load(file)
-	failure := l.Ends.Failure(l.Results)
-	if failure != "" && len(l.Results) == 0 {
-		l.Results = []record.Result{FailedLaunch(file, failure)}
-	}
-	markCrash(l.Results, failure)
-	l.Ends.MarkFailed(l.Results) // a log that failed may lack whole tests
+	set, err := Read([]string{file}, Options{})
+	all := slices.Concat(set.launches()...)
 	if file == "-" {
-		for i := range l.Results {
-			l.Results[i].Planned = 0 // it may be a selection, made with jq
+		for i := range all {
+			all[i].Planned = 0 // it may be a selection, made with jq
 		}
 	}
 	if n == 0 {
-		return l.Results, l.Warnings, err
+		return all, set.Warnings, err
 	}
-	results = nthRun(l.Results, n)
-	if err == nil && len(l.Results) > 0 && len(results) == 0 {
+	results = nthRun(all, n)
+	if err == nil && len(all) > 0 && len(results) == 0 {
 		err = fmt.Errorf("%s: it holds fewer than %d runs", file, n)
 	}
-	return results, l.Warnings, err
+	return results, set.Warnings, err
 }
 
 // cutRunNumber splits FILE#N. It returns path and 0 if path exists or does not have that form.
@@ -115,20 +102,33 @@ func nthRun(all []record.Result, n int) (results []record.Result) {
 	return results
 }
 
-// ReadBaseline reads all results files of a directory, the oldest first, except those that the arguments of the comparison name.
+// ReadBaseline reads the files of a directory, the oldest first, except those that the arguments of the comparison name.
 func ReadBaseline(dir string, args []string) (s compare.Side, history compare.History, warnings []string, err error) {
-	var skip []fs.FileInfo
-	var named []string
+	var o Options
 	for _, arg := range args {
 		_, afterLabel, _ := strings.Cut(arg, "=")
 		for _, path := range []string{arg, afterLabel} {
 			if info, err := os.Stat(path); err == nil {
-				skip, named = append(skip, info), append(named, path)
+				o.Skip = append(o.Skip, info)
 			}
 		}
 	}
-	files, warnings, err := readResultsFiles(dir, skip)
-	slices.SortFunc(files, func(a, b resultsFile) int {
+	set, err := Read([]string{dir}, o)
+	type datedFile struct {
+		path    string
+		time    time.Time // of its first record, or of the file if no record has a time, as for results prune
+		results []record.Result
+	}
+	var files []datedFile
+	for i, results := range set.launches() {
+		f := &set.Files[i]
+		began, _ := record.Period(f.Records)
+		if began.IsZero() {
+			began = f.source.Changed
+		}
+		files = append(files, datedFile{path: f.Path, time: began, results: results})
+	}
+	slices.SortFunc(files, func(a, b datedFile) int {
 		return cmp.Or(a.time.Compare(b.time), textfmt.CompareNatural(a.path, b.path))
 	})
 	s.Label, history = "baseline", compare.History{}
@@ -140,7 +140,10 @@ func ReadBaseline(dir string, args []string) (s compare.Side, history compare.Hi
 			s.Results, history[r.Run] = append(s.Results, r), f.path
 		}
 	}
-	return s, history, append(leftOutOf(dir, false, named), warnings...), err
+	if err == nil && len(s.Results) == 0 {
+		err = fmt.Errorf("%s: %w", dir, ErrNoResults)
+	}
+	return s, history, set.Warnings, err
 }
 
 // MakeLabelsUnique prefixes equal labels with as many directories as distinguish them, and numbers those that are

@@ -35,20 +35,29 @@ func IsAttachments(head []byte) bool {
 }
 
 // ReadAttachments parses the JSON output of busbw check, topo or accept. name identifies it in messages.
-func ReadAttachments(r io.Reader, name string) (a conclusion.Attachments, err error) {
+func ReadAttachments(r io.Reader, name string) (conclusion.Attachments, error) {
+	text, err := ReadReportText(r, name)
+	if err != nil {
+		return conclusion.Attachments{}, err
+	}
+	return ParseAttachments(text, name)
+}
+
+// ReadReportText returns the text that ReadAttachments parses, without secrets.
+func ReadReportText(r io.Reader, name string) ([]byte, error) {
 	in, err := textio.New(r, name)
 	if err != nil {
-		return a, err
+		return nil, err
 	}
 	defer in.Close()
 	text, err := in.All(maxAttachmentBytes)
 	if err != nil {
-		return a, err
+		return nil, err
 	}
 	if bytes.Count(text, []byte("{")) > maxFindings || bytes.Count(text, []byte(",")) > maxValues {
-		return a, fmt.Errorf("%s: more than %d findings or %d values: split the file", name, maxFindings, maxValues)
+		return nil, fmt.Errorf("%s: more than %d findings or %d values: split the file", name, maxFindings, maxValues)
 	}
-	return ParseAttachments(cmdline.RedactStored(text), name)
+	return cmdline.RedactStored(text), nil
 }
 
 // ParseAttachments is ReadAttachments without its limits, for text that this process has made.

@@ -11,17 +11,21 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/lazyregexp"
+	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // SweepManifest is the file that marks a directory as the output of a sweep.
 const SweepManifest = "sweep.json"
 
-// acceptanceReport is the file that marks a directory as the output of an acceptance.
-const acceptanceReport = "report.json"
+// AcceptanceReport is the file that marks a directory as the output of an acceptance, and the only one that has its verdict.
+const AcceptanceReport = "report.json"
 
-// acceptanceResults is the main results file of an acceptance.
-const acceptanceResults = "results.jsonl.zst"
+// AcceptanceResults is the main results file of an acceptance.
+const AcceptanceResults = "results.jsonl.zst"
+
+// PageFile is the report of an acceptance or a sweep for a browser.
+const PageFile = "report.html"
 
 // SoakFile holds the rounds of an acceptance's soak.
 const SoakFile = "soak.jsonl.zst"
@@ -29,48 +33,88 @@ const SoakFile = "soak.jsonl.zst"
 // NetworkFile holds the results of an acceptance for which NCCL was kept from using NVLink between nodes.
 const NetworkFile = "network.jsonl.zst"
 
-// Directory holds the paths of the files that a directory stands for, in the order of their names.
+// Directory holds the paths of the visible entries of a directory, in the order of their names.
 type Directory struct {
+	Path    string
 	Results []string // results files
 	Report  string   // the report.json of an acceptance, or ""
 	Others  []string // the rest, such as logs; nil for an acceptance or a sweep, whose own files repeat its results
-	Foreign []string // the rest of an acceptance or a sweep, without the files that busbw writes there
+	Own     []string // the rest of an acceptance or a sweep that busbw wrote
+	Foreign []string // the rest of an acceptance or a sweep that it did not
+
+	Subdirectories []string
+	Links          []string // all of them; those to files are also in the lists above
 }
 
-// ReadDirectory lists the files of dir. It leaves out hidden files, subdirectories, and links to files that it lists anyway.
-// Of an acceptance, it also leaves out a soak that the report has judged, and the tests of the network, which would be mixed with
-// the same tests over NVLink.
-func ReadDirectory(dir string) (d Directory, err error) {
+// ReadDirectory lists dir. Its files lack the links to files that it lists anyway. Of an acceptance, they also lack a soak that the
+// report has judged, and the tests of the network, which would be mixed with the same tests over NVLink.
+func ReadDirectory(dir string) (Directory, error) {
+	d := Directory{Path: dir}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return d, err
 	}
 	has := func(name string) bool { return exists(filepath.Join(dir, name)) }
-	isAcceptance := has(acceptanceReport) && has(acceptanceResults)
+	isAcceptance := has(AcceptanceReport) && has(AcceptanceResults)
 	isOutput := isAcceptance || has(SweepManifest)
 	for _, e := range entries {
-		path := filepath.Join(dir, e.Name())
-		switch name := e.Name(); {
-		case !isListed(dir, e), name == SoakFile && has(acceptanceReport), name == NetworkFile && has(acceptanceResults):
+		name, path := e.Name(), filepath.Join(dir, e.Name())
+		if strings.HasPrefix(name, ".") {
+			continue
+		}
+		if e.Type() == os.ModeSymlink {
+			d.Links = append(d.Links, path)
+		}
+		switch {
+		case e.IsDir():
+			d.Subdirectories = append(d.Subdirectories, path)
+		case !isListed(dir, e), name == SoakFile && has(AcceptanceReport), name == NetworkFile && has(AcceptanceResults):
 		case strings.HasSuffix(name, ".jsonl"), strings.HasSuffix(name, ".jsonl.zst"):
 			d.Results = append(d.Results, path)
-		case name == acceptanceReport:
+		case name == AcceptanceReport:
 			if d.Report = path; !isAcceptance { // it may be another program's
 				d.Others = append(d.Others, path)
 			}
 		case !isOutput:
 			d.Others = append(d.Others, path)
-		case !isOwnFile(name):
+		case isOwnFile(name):
+			d.Own = append(d.Own, path)
+		default:
 			d.Foreign = append(d.Foreign, path)
 		}
 	}
 	return d, nil
 }
 
+// Lists reports whether d has a file of that name among its results or its own files.
+func (d *Directory) Lists(name string) bool {
+	path := filepath.Join(d.Path, name)
+	return slices.Contains(d.Results, path) || slices.Contains(d.Own, path)
+}
+
+// Output is what has been read of the directory of a sweep or an acceptance, finished or not.
+type Output struct {
+	Directory
+	Manifest []byte                     // nil unless it is a sweep
+	Records  map[string][]record.Result // by the path of their file
+}
+
+// LacksVerdict reports whether o is an acceptance that has not written its report: it is running, was killed, or had a full disk.
+func (o *Output) LacksVerdict() bool {
+	isOfAcceptance := func(r record.Result) bool { return r.Verb == record.AcceptVerb }
+	return o.Report == "" && slices.ContainsFunc(o.Records[filepath.Join(o.Path, AcceptanceResults)], isOfAcceptance)
+}
+
+// IsSweep reports whether dir is the output of a sweep.
+func IsSweep(dir string) bool { return exists(filepath.Join(dir, SweepManifest)) }
+
+// IsMainResults reports whether a file has the name of the main results of an acceptance.
+func IsMainResults(path string) bool { return filepath.Base(path) == AcceptanceResults }
+
 // isOwnFile reports whether any release writes a file of this name beside the results and the report of an acceptance or a sweep.
 func isOwnFile(name string) bool {
 	return slices.Contains([]string{
-		"failing_nodes.txt", "passing_nodes.txt", "node_status.txt", "report.md", "report.html", "junit.xml", "auto-profile.yaml",
+		"failing_nodes.txt", "passing_nodes.txt", "node_status.txt", "report.md", PageFile, "junit.xml", "auto-profile.yaml",
 		SweepManifest, "nccl_tuner.conf", "next.yaml", "skipped.txt",
 	}, name)
 }
@@ -78,11 +122,8 @@ func isOwnFile(name string) bool {
 // inputName matches the usual names of logs and results, also if they are compressed or rotated. Schedulers write run.sh.o4711.
 var inputName = lazyregexp.New(`(?i)\.(log|out|err|txt|csv|jsonl?|[oe]\d+)(\.|$)|^std(out|err)$`)
 
-// isListed reports whether an entry of dir is a visible file, or a link to a file that dir does not show under its own name.
+// isListed reports whether an entry of dir is a file, or a link to a file that dir does not show under its own name.
 func isListed(dir string, e os.DirEntry) bool {
-	if strings.HasPrefix(e.Name(), ".") {
-		return false
-	}
 	if e.Type()&os.ModeSymlink == 0 {
 		return e.Type().IsRegular()
 	}
@@ -112,11 +153,11 @@ func Sweeps(dir string) ([]string, error) { return subdirsWith(dir, SweepManifes
 
 // Acceptances returns the acceptances in dir, oldest first.
 func Acceptances(dir string) ([]Acceptance, error) {
-	names, err := subdirsWith(dir, acceptanceReport)
+	names, err := subdirsWith(dir, AcceptanceReport)
 	var all []Acceptance
 	for _, name := range names {
 		a := Acceptance{Name: name}
-		a.Report, a.Err = readAttachmentsFile(filepath.Join(dir, name, acceptanceReport))
+		a.Report, a.Err = readAttachmentsFile(filepath.Join(dir, name, AcceptanceReport))
 		all = append(all, a)
 	}
 	return all, err
@@ -191,7 +232,7 @@ func Resolve(dirs []string, ref string) (string, error) {
 
 // findSubdir returns the sweep or acceptance in dir whose name (TIME-ID-sweep) or id begins with prefix.
 func findSubdir(dir, prefix string) (string, error) {
-	names, err := subdirsWith(dir, SweepManifest, acceptanceReport)
+	names, err := subdirsWith(dir, SweepManifest, AcceptanceReport)
 	if err != nil {
 		return "", err
 	}
@@ -218,6 +259,9 @@ func noRunError(dir, prefix string) error {
 	return fmt.Errorf("%s has %w %q; busbw results lists them", dir, ErrNoRun, prefix)
 }
 
+// ErrAmbiguous is the error for a prefix of several names or run ids.
+var ErrAmbiguous = errors.New("is ambiguous")
+
 func ambiguousError(prefix string, matches []string) error {
-	return fmt.Errorf("%q is ambiguous: it matches %s; give more of the name", prefix, textfmt.List(matches, 5))
+	return fmt.Errorf("%q %w: it matches %s; give more of the name", prefix, ErrAmbiguous, textfmt.List(matches, 5))
 }

@@ -3,75 +3,22 @@ package textio
 import (
 	"bufio"
 	"bytes"
-	"fmt"
 	"io"
 	"io/fs"
-	"os"
-	"path/filepath"
-	"strings"
-
-	"busbw/reports/filetree"
+	"time"
 )
 
-// maxListed is the maximum number of files that ListFiles returns.
-const maxListed = 20000
-
-// ListFiles replaces each directory among names by the regular files below it, leaving out hidden files and
-// directories, and recordings of nodes. Other names, such as "-", are kept. An error begins with the name that caused it.
-func ListFiles(names []string) ([]string, error) {
-	files, _, err := listTrees(names)
-	if err == nil && len(files) == 0 {
-		err = fmt.Errorf("%s: the directory is empty", names[0])
-	}
-	return files, err
+// A Source is an input that has been found, for a parser to read.
+type Source struct {
+	Path    string    // of a link, its own; "-" is standard input
+	Named   bool      // by the user; otherwise it was found in a directory
+	Changed time.Time // of a link, its target's; zero if it was named
+	Open    func() (*Text, error)
 }
 
-// ListLinks returns the symbolic links below a directory, which [ListFiles] does not follow.
-func ListLinks(dir string) ([]string, error) {
-	_, links, err := listTrees([]string{dir})
-	return links, err
-}
-
-func listTrees(names []string) (files, links []string, err error) {
-	for _, name := range names {
-		if info, err := os.Stat(name); name == "-" || err != nil || !info.IsDir() {
-			files = append(files, name)
-			continue
-		}
-		root := name + string(filepath.Separator) // it may be a link itself
-		err := filepath.WalkDir(root, func(p string, d fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-				return err
-			case p != root && (strings.HasPrefix(d.Name(), ".") || isOfRecording(p, d)):
-				if d.IsDir() {
-					return filepath.SkipDir
-				}
-				return nil
-			case d.Type().IsRegular():
-				files = append(files, p)
-			case d.Type() == fs.ModeSymlink:
-				links = append(links, p)
-			}
-			if len(files) > maxListed {
-				return fmt.Errorf("more than %d files", maxListed)
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return files, links, nil
-}
-
-// isOfRecording reports whether an entry belongs to the recording of a node. The logs of a selftest lie beside those.
-func isOfRecording(path string, d fs.DirEntry) bool {
-	if !d.IsDir() {
-		return d.Name() == filetree.InputsFile
-	}
-	_, err := os.Lstat(filepath.Join(filepath.Dir(path), filetree.InputsFile))
-	return err == nil
+// Stdin returns the source that "-" names.
+func Stdin(r io.Reader) Source {
+	return Source{Path: "-", Named: true, Open: func() (*Text, error) { return New(r, "standard input") }}
 }
 
 // CleanFS wraps a copy of a machine's file system so that text files read as clean text. tar pads files of /sys with

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textio"
 )
 
 // Two GPUs in lspci may be an excerpt.
@@ -25,7 +26,7 @@ func TestBuildAndLinksOfGPUsOnTheBus(t *testing.T) {
 			build = checks.Nodes[0].Build
 			return checks.Findings
 		}
-		found, err := CheckFiles([]string{"-"}, CheckOptions{Stdin: strings.NewReader(text), Judge: keepBuild})
+		found, err := CheckFiles([]File{ReadFile(textio.Stdin(strings.NewReader(text)), 0)}, CheckOptions{Judge: keepBuild})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ const MaxBytes = section.MaxBytes
 
 // ErrNothing is returned for a capture that contains no recognized output.
 var ErrNothing = errors.New("no recognized output (busbw check --help lists the formats; " +
-	"use busbw import for benchmark logs and busbw pairs --from for pair tables)")
+	"busbw report also reads benchmark logs and pair tables)")
 
 // Reading is the result of reading one capture.
 type Reading struct {

@@ -9,6 +9,7 @@ import (
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textio"
 )
 
 func TestNVLinksOfASavedMatrix(t *testing.T) {
@@ -35,7 +36,7 @@ func TestNVLinksOfASavedMatrix(t *testing.T) {
 			head += fmt.Sprint("\tGPU", g)
 			rows += fmt.Sprintf("GPU%d\t%s\t0-47\n", g, strings.Join(paths, "\t"))
 		}
-		found, err := CheckFiles([]string{"-"}, CheckOptions{Stdin: strings.NewReader(list + head + "\tCPU Affinity\n" + rows)})
+		found, err := CheckFiles([]File{ReadFile(textio.Stdin(strings.NewReader(list+head+"\tCPU Affinity\n"+rows)), 0)}, CheckOptions{})
 		got := sliceutil.Count(found, func(f record.Finding) bool { return f.ID == findingid.GPUNVLink && f.Verdict == record.Warn })
 		if err != nil || got != c.warnings {
 			t.Errorf("%+v: %d warnings, %v", c, got, err)
@@ -62,7 +63,7 @@ func TestSlotOfASavedNIC(t *testing.T) {
 			rate, layer, _ := strings.Cut(port, ":")
 			text += fmt.Sprintf("CA 'mlx5_%d'\n\tPort 1:\n\t\tState: Active\n\t\tRate: %s\n\t\tLink layer: %s\n", i, rate, layer)
 		}
-		found, err := CheckFiles([]string{"-"}, CheckOptions{Stdin: strings.NewReader(text)})
+		found, err := CheckFiles([]File{ReadFile(textio.Stdin(strings.NewReader(text)), 0)}, CheckOptions{})
 		if got := slices.ContainsFunc(found, func(f record.Finding) bool { return f.State == record.ByDesign }); got != want || err != nil {
 			t.Errorf("ports %q: limit by design %t, %v", ports, got, err)
 		}

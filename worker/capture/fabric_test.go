@@ -10,7 +10,10 @@ import (
 	"time"
 
 	"busbw/reports/findingid"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
+	"busbw/reports/textio"
 )
 
 // expectFindings compares the findings that are not passes with want. Each of want is the start of
@@ -104,7 +107,11 @@ func TestTwoReadingsOfCounters(t *testing.T) {
 			expectFindings(t, Judge("=== before ===\n"+c.before+"=== after ===\n"+c.after, 0), c.want...)
 			files := saveReadings(t, c.before, c.after)
 			for _, names := range [][]string{files, {filepath.Dir(files[0])}} {
-				found, err := CheckFiles(names, CheckOptions{})
+				tree, err := inputs.Find(names, nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				found, err := CheckFiles(sliceutil.Map(tree.Files, func(s textio.Source) File { return ReadFile(s, 0) }), CheckOptions{})
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -25,50 +23,70 @@ import (
 	"busbw/worker/topo"
 )
 
+// A File is a capture that has been read.
+type File struct {
+	textio.Source
+	Reading
+	Err error
+}
+
+// ReadFile parses and judges one file. gbps is the expected rate of RDMA ports, or 0 if it is unknown.
+func ReadFile(source textio.Source, gbps float64) File {
+	text, err := source.Open()
+	if err != nil {
+		return File{Source: source, Err: err}
+	}
+	got, err := Read(text, section.DeviceOfFile(source.Path), gbps)
+	if err != nil && !errors.Is(err, textio.ErrTooLong) { // that one names the file
+		err = fmt.Errorf("%s: %w", text.Name, err)
+	}
+	return File{Source: source, Reading: got, Err: err}
+}
+
+// HasToolOutput reports whether a file has recognized output, and is not merely a log of NCCL.
+func (f *File) HasToolOutput() bool {
+	return f.Err == nil && (len(f.Writers) == 0 || len(f.outputs) > 0)
+}
+
 // CheckOptions configure CheckFiles.
 type CheckOptions struct {
-	Stdin io.Reader               // read for the name "-"
-	Gbps  float64                 // expected rate of RDMA ports; 0 if unknown
-	Warn  func(warnings []string) // receives the warnings about each file; may be nil
+	Name string  // stands for all files in errors
+	Gbps float64 // as for ReadFile
 
 	// Judge compares the nodes, and returns the final findings. If it is nil, they are not compared.
 	Judge func(record.Checks) []record.Finding
 }
 
-// CheckFiles judges the captures in files and directories, and compares the nodes with each other.
-// A file without recognized output is an error or, within a directory, a finding: silence would look like a pass.
-func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
-	files, err := textio.ListFiles(names)
-	if err != nil {
-		return nil, fmt.Errorf("--from %w", err)
-	}
+// CheckFiles judges captures, and compares the nodes with each other.
+// A file without recognized output is an error if it was named, and otherwise a finding: silence would look like a pass.
+func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 	all := collection{facts: map[string]map[string]string{}, outputs: outputs{}, parts: partsByNode{}}
 	jobs := newJobFiles()
 	recognized := false
 	var benchmarks []record.Finding
-	for i, node := range section.NodesOfFiles(files) {
-		got, err := readFile(files[i], o)
-		jobs.add(node, got)
+	for i, node := range section.NodesOfFiles(sliceutil.Map(files, func(f File) string { return f.Path })) {
+		file := &files[i]
+		jobs.add(node, file.Reading)
 		switch {
-		case errors.Is(err, ErrNothing) && len(files) > len(names):
+		case !file.Named && (errors.Is(file.Err, ErrNothing) || errors.Is(file.Err, textio.ErrEmpty)):
 			all.findings = append(all.findings, record.Finding{
-				ID: findingid.Output, Node: node, Subject: filepath.Base(files[i]), Verdict: record.Unknown, Got: "no recognized output",
+				ID: findingid.Output, Node: node, Subject: filepath.Base(file.Path), Verdict: record.Unknown, Got: "no recognized output",
 			})
-		case err != nil:
-			return nil, err
+		case file.Err != nil:
+			return nil, file.Err
 		default:
 			recognized = true
-			if !slices.Contains(names, files[i]) {
-				dateCounters(got.Counters, files[i])
+			for k := range file.Counters { // in a directory, names do not show the order of readings
+				file.Counters[k].Time = cmp.Or(file.Changed, file.Counters[k].Time)
 			}
-			all.add(node, got)
-			if got.Benchmark {
-				benchmarks = append(benchmarks, unjudgedBenchmark(files[i]))
+			all.add(node, file.Reading)
+			if file.Benchmark {
+				benchmarks = append(benchmarks, unjudgedBenchmark(file.Path))
 			}
 		}
 	}
 	if !recognized {
-		return nil, fmt.Errorf("%s: %w", strings.Join(names, ", "), ErrNothing)
+		return nil, fmt.Errorf("%s: %w", o.Name, ErrNothing)
 	}
 	all.findings = append(all.causesFirst(), nccllog.CompareHosts(all.jobs)...)
 	all.findings = append(all.findings, jobs.brokenOff()...)
@@ -81,45 +99,10 @@ func CheckFiles(names []string, o CheckOptions) ([]record.Finding, error) {
 		found = o.Judge(record.Checks{Findings: found, Nodes: all.nodes(found)})
 	}
 	if !markUnjudged(found) {
-		return nil, fmt.Errorf("%s: nothing could be checked: %s", strings.Join(names, ", "), firstReason(found))
+		return nil, fmt.Errorf("%s: nothing could be checked: %s", o.Name, firstReason(found))
 	}
 	found = slices.Concat(found, all.outputs.missing(found), benchmarks)
 	return append(found, doubtOthers(found)...), nil
-}
-
-func readFile(name string, o CheckOptions) (Reading, error) {
-	in, label := o.Stdin, "standard input"
-	if name != "-" {
-		file, err := os.Open(name)
-		if err != nil {
-			return Reading{}, fmt.Errorf("capture: %w", err)
-		}
-		defer file.Close()
-		in, label = file, name
-	}
-	text, err := textio.New(in, label)
-	if err != nil {
-		return Reading{}, err
-	}
-	got, err := Read(text, section.DeviceOfFile(name), o.Gbps)
-	if err != nil && !errors.Is(err, textio.ErrTooLong) { // that one names the file
-		err = fmt.Errorf("%s: %w", label, err)
-	}
-	if o.Warn != nil {
-		o.Warn(got.Warnings)
-	}
-	return got, err
-}
-
-// dateCounters sets the time of the counters in a file. In a directory, names do not show the order of readings.
-func dateCounters(counters []ib.Counters, file string) {
-	info, err := os.Stat(file)
-	if err != nil {
-		return
-	}
-	for i := range counters {
-		counters[i].Time = info.ModTime()
-	}
 }
 
 // collection accumulates the readings of several files.
@@ -268,24 +251,18 @@ func firstReason(found []record.Finding) string {
 	return textfmt.Printable(strings.Trim(f.Node+": "+f.Subject+": "+f.Got+"; "+f.Remedy, ":; "))
 }
 
-// ReadTopologies parses every output of nvidia-smi topo -m and every topology XML of NCCL in files and directories.
-// The name "-" reads stdin. A file without a matrix is an error, unless it is in a directory. skipped names those files, and
-// the nodes of a text that have no matrix.
-func ReadTopologies(names []string, stdin io.Reader) (all []record.Topology, skipped []string, err error) {
-	files, err := textio.ListFiles(names)
-	if err != nil {
-		return nil, nil, fmt.Errorf("--from %w", err)
-	}
-	nodes := section.NodesOfFiles(files)
-	fromDirectory := len(files) > len(names)
-	for i, name := range files {
-		node := filepath.Base(name)
-		if fromDirectory {
+// ReadTopologies parses every output of nvidia-smi topo -m and every topology XML of NCCL. A file without a matrix is an error if it
+// was named. skipped names the others, and the nodes of a text that have no matrix. name stands for all files in errors.
+func ReadTopologies(name string, files []textio.Source) (all []record.Topology, skipped []string, err error) {
+	nodes := section.NodesOfFiles(sliceutil.Map(files, func(f textio.Source) string { return f.Path }))
+	for i, file := range files {
+		node := filepath.Base(file.Path)
+		if !file.Named {
 			node = cmp.Or(nodes[i], strings.TrimSuffix(node, filepath.Ext(node)))
 		}
-		topologies, without, err := readTopologyFile(name, node, stdin)
-		if fromDirectory && (errors.Is(err, topo.ErrNoMatrix) || errors.Is(err, textio.ErrEmpty)) {
-			skipped = append(skipped, name)
+		topologies, without, err := readTopologyFile(file, node)
+		if !file.Named && (errors.Is(err, topo.ErrNoMatrix) || errors.Is(err, textio.ErrEmpty)) {
+			skipped = append(skipped, file.Path)
 			continue
 		}
 		if err != nil {
@@ -294,21 +271,24 @@ func ReadTopologies(names []string, stdin io.Reader) (all []record.Topology, ski
 		all, skipped = append(all, topologies...), append(skipped, without...)
 	}
 	if all == nil {
-		return nil, nil, fmt.Errorf("%s: %w", strings.Join(names, ", "), topo.ErrNoMatrix)
+		return nil, nil, fmt.Errorf("%s: %w", name, topo.ErrNoMatrix)
 	}
 	return all, skipped, nil
 }
 
 // readTopologyFile parses every topology in one file. Those that the text assigns to no node belong to fileNode.
 // without lists the nodes that the text names, and that have none.
-func readTopologyFile(name, fileNode string, in io.Reader) (all []record.Topology, without []string, err error) {
-	var text []byte
-	if name == "-" {
-		name, fileNode = "standard input", "standard input"
-		text, err = textio.ReadAll(in, MaxBytes)
-	} else {
-		text, err = textio.ReadFile(name, MaxBytes)
+func readTopologyFile(file textio.Source, fileNode string) (all []record.Topology, without []string, err error) {
+	in, err := file.Open()
+	if err != nil {
+		return nil, nil, err
 	}
+	defer in.Close()
+	name := in.Name
+	if file.Path == "-" {
+		fileNode = name
+	}
+	text, err := in.All(MaxBytes)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -210,7 +210,7 @@ func unjudgedBenchmark(file string) record.Finding {
 	}
 	return record.Finding{
 		ID: findingid.Benchmark, Subject: subject, Verdict: record.Unknown,
-		Got:    "holds a benchmark table or error, which was not judged; busbw import judges it",
-		Remedy: "busbw import " + textfmt.ShellQuote(file),
+		Got:    "holds a benchmark table or error, which was not judged; busbw report judges it",
+		Remedy: "busbw report " + textfmt.ShellQuote(file),
 	}
 }

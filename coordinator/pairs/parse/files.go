@@ -6,76 +6,108 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/imports"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 	"busbw/reports/textio"
 )
 
-// collector accumulates the content of several files.
-type collector struct {
+// A Collector accumulates the content of several files. The zero value is ready to use.
+type Collector struct {
 	tables   []*pairs.Table
 	results  []record.Result
 	records  map[*pairs.Table][]record.Result // of the tables that busbw measured
-	perf     *perfLogs
+	fileOf   map[*pairs.Table]string
+	perf     perfLogs
 	cuts     []TruncatedRun
 	notes    []string
 	failures map[string]string // by file: the error in a log without results
-	first    NoPairsError      // the first file, in case none has pairs
+	unknown  []string          // the files without pairs
+	start    []byte            // of the first file, in case none has pairs
 }
 
 // NoPairsError means that no file holds pair measurements.
 type NoPairsError struct {
-	File  string // the first file
-	Start []byte // the beginning of its text, by which a caller may recognize another format
+	Start []byte // the beginning of the first text, by which a caller may recognize another format
 	err   error
 }
 
 func (e *NoPairsError) Error() string { return e.err.Error() }
 func (e *NoPairsError) Unwrap() error { return e.err }
 
-// noPairs returns err as a NoPairsError.
-func (g *collector) noPairs(err error) error {
-	return &NoPairsError{File: g.first.File, Start: g.first.Start, err: err}
+// LacksPairs reports whether err only says that a text has no pairs.
+func LacksPairs(err error) bool {
+	return errors.Is(err, ErrNoTable) || errors.Is(err, pairs.ErrNoPairs)
 }
 
-// Files parses the named files and all files in the named directories; "-" is stdin. They may hold text tables,
-// results of busbw, and logs of two-node runs. An error begins with the name that caused it.
-func Files(names []string, stdin io.Reader) (*Input, error) {
-	files, err := listFiles(names)
-	if err != nil {
-		return nil, err
-	}
-	g := &collector{failures: map[string]string{}, perf: &perfLogs{}, records: map[*pairs.Table][]record.Result{}}
-	var unknown []string
-	var last error
-	fileOf := map[*pairs.Table]string{}
-	for _, name := range files {
-		before := len(g.tables)
-		err := g.readFile(name, stdin)
-		for _, t := range g.tables[before:] {
-			fileOf[t] = name
-		}
-		if errors.Is(err, ErrNoTable) || errors.Is(err, pairs.ErrNoPairs) {
-			unknown, last = append(unknown, name), err
-			continue
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
+// Files parses text tables, results of busbw, and logs of two-node runs. An error begins with the file that caused it, or with
+// name, which stands for all.
+func Files(name string, files []textio.Source) (*Input, error) {
+	var g Collector
+	for _, file := range files {
+		switch err := g.read(file, g.readAny); {
+		case LacksPairs(err) && len(files) == 1:
+			return nil, fmt.Errorf("%s: %w", name, &NoPairsError{Start: g.start, err: err})
+		case LacksPairs(err):
+			g.Skip(file.Path)
+		case err != nil:
+			return nil, err
 		}
 	}
-	unknown, err = g.addPerftestTables(unknown)
+	return g.Input(name)
+}
+
+// ReadTables parses a file that is known to hold no test of a benchmark.
+func (g *Collector) ReadTables(file textio.Source) error {
+	return g.read(file, func(_ string, text *textio.Text) error {
+		if start := text.Peek(headBytes); isLog(start) && !gpuMatrixMarker.Match(start) {
+			return ErrNoTable
+		}
+		return g.readTables(text)
+	})
+}
+
+// AddLog adds a results file or a log that has been parsed.
+func (g *Collector) AddLog(name string, records []record.Result, text *imports.Text) error {
+	if len(text.Calls) > 0 && len(records) > 0 {
+		g.addPerftest(records, text)
+		return nil
+	}
+	defer g.assignTables(name, len(g.tables))
+	err := g.addLog(name, records, text)
+	if LacksPairs(err) {
+		g.Skip(name)
+		return nil
+	}
+	return err
+}
+
+// Skip adds a file without pairs. Among logs, it may be that of a failed run.
+func (g *Collector) Skip(name string) { g.unknown = append(g.unknown, name) }
+
+// assignTables makes name the file of the tables from an index on.
+func (g *Collector) assignTables(name string, from int) {
+	if g.fileOf == nil {
+		g.fileOf = map[*pairs.Table]string{}
+	}
+	for _, t := range g.tables[from:] {
+		g.fileOf[t] = name
+	}
+}
+
+// Input returns the tables of all files. Call it once. An error begins with name.
+func (g *Collector) Input(name string) (*Input, error) {
+	unknown, err := g.addPerftestTables(g.unknown)
 	if errors.Is(err, ErrNoPerfPairs) {
-		err = g.noPairs(err)
+		err = &NoPairsError{Start: g.start, err: err}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", names[0], err)
+		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(g.records) > 0 { // beside its pair tests, busbw's other results form no table
 		g.results = slices.DeleteFunc(g.results, func(r record.Result) bool { return !r.IsImported() || r.Scope == pairs.Scope })
@@ -93,42 +125,11 @@ func Files(names []string, stdin io.Reader) (*Input, error) {
 		runs := FromRuns(g.results, g.cuts...)
 		g.tables, g.notes = append(runs.Tables, g.tables...), append(g.notes, runs.Notes...)
 	}
-	switch {
-	case len(g.tables) > 0:
-	case last != nil && len(files) == 1:
-		return nil, fmt.Errorf("%s: %w", names[0], g.noPairs(last))
-	default:
-		return nil, g.noPairs(fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests in %s",
-			names[0], pairs.ErrNoPairs, textfmt.Count(len(files), "file")))
+	if len(g.tables) == 0 {
+		err := fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests", name, pairs.ErrNoPairs)
+		return nil, &NoPairsError{Start: g.start, err: err}
 	}
-	return &Input{Tables: g.tables, Records: g.records, Files: fileOf, Notes: g.notes, Skipped: unknown}, nil
-}
-
-// listFiles returns the named files, and those that the named directories and their subdirectories stand for.
-func listFiles(names []string) ([]string, error) {
-	files, err := textio.ListFiles(names)
-	if err != nil {
-		return nil, err
-	}
-	isRead, isInput := map[string]bool{}, map[string]bool{} // by directory, and by file
-	for _, name := range names {
-		isInput[filepath.Clean(name)] = true
-	}
-	for _, file := range files {
-		dir := filepath.Dir(file)
-		if isInput[filepath.Clean(file)] || isRead[dir] {
-			continue
-		}
-		d, err := store.ReadDirectory(dir)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", dir, err)
-		}
-		isRead[dir] = true
-		for _, path := range slices.Concat(d.Results, d.Others) {
-			isInput[path] = true
-		}
-	}
-	return slices.DeleteFunc(files, func(file string) bool { return !isInput[filepath.Clean(file)] }), nil
+	return &Input{Tables: g.tables, Records: g.records, Files: g.fileOf, Notes: g.notes, Skipped: unknown}, nil
 }
 
 // Input is the content of the files given to [Files].
@@ -145,25 +146,37 @@ var ncclLogMarker = lazyregexp.New(
 	`"format":\s*\d|# nThread|out-of-place|Out of bounds values|Avg bus bandwidth|NCCL (?:INFO|WARN) |Test (?:NCCL ` +
 		`|CUDA )?failure|\balgbw\s+busbw\s+#?(?:wrong|error)`)
 
-// readFile detects the format of one file and parses it.
-func (g *collector) readFile(name string, stdin io.Reader) (err error) {
-	var text *textio.Text
-	if name == "-" {
-		text, err = textio.New(stdin, "standard input")
-	} else {
-		text, err = textio.Open(name)
-	}
+// headBytes is how much of a text decides its format.
+const headBytes = 64 << 10
+
+func isLog(start []byte) bool {
+	bare, _ := stripPrefixes(start)
+	return ncclLogMarker.Match(start) && !isGrepOutput(bare)
+}
+
+// read opens a file for parse. An error begins with its name, unless it only lacks pairs.
+func (g *Collector) read(file textio.Source, parse func(name string, text *textio.Text) error) error {
+	text, err := file.Open()
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", file.Path, err)
 	}
 	defer text.Close()
-	defer func() { g.notes = append(g.notes, text.TakeWarnings()...) }()
-	start := text.Peek(64 << 10)
-	if g.first.File == "" {
-		g.first.File, g.first.Start = name, bytes.Clone(start)
+	if g.start == nil {
+		g.start = bytes.Clone(text.Peek(headBytes))
 	}
-	bare, _ := stripPrefixes(start)
-	switch log := ncclLogMarker.Match(start) && !isGrepOutput(bare); {
+	defer g.assignTables(file.Path, len(g.tables))
+	err = parse(file.Path, text)
+	g.notes = append(g.notes, text.TakeWarnings()...)
+	if err != nil && !LacksPairs(err) {
+		return fmt.Errorf("%s: %w", file.Path, err)
+	}
+	return err
+}
+
+// readAny detects the format of a text and parses it.
+func (g *Collector) readAny(name string, text *textio.Text) error {
+	start := text.Peek(headBytes)
+	switch log := isLog(start); {
 	case log && gpuMatrixMarker.Match(start):
 		return g.readMixed(name, text)
 	case log:
@@ -175,7 +188,7 @@ func (g *collector) readFile(name string, stdin io.Reader) (err error) {
 }
 
 // readTables parses text as pair tables.
-func (g *collector) readTables(text io.Reader) error {
+func (g *Collector) readTables(text io.Reader) error {
 	tables, notes, err := Read(text)
 	if err == nil {
 		g.tables, g.notes = append(g.tables, tables...), append(g.notes, notes...)
@@ -200,11 +213,11 @@ type perfLogs struct {
 	results []record.Result
 	calls   []imports.PerfCall
 	held    store.MemoryBudget
-	beside  collector // tables in the same texts; used if the logs yield no pair
+	beside  Runs // tables in the same texts; used if the logs yield no pair
 }
 
 // readPerftest parses a text that may be a log of perftest.
-func (g *collector) readPerftest(name string, in io.Reader) error {
+func (g *Collector) readPerftest(name string, in io.Reader) error {
 	text, err := textio.ReadAll(in, maxMixedText)
 	if err != nil {
 		return err
@@ -219,26 +232,31 @@ func (g *collector) readPerftest(name string, in io.Reader) error {
 	}
 	if tables, notes := tablesInPerftestLog(text); len(tables) > 0 {
 		onlyErrors := !slices.ContainsFunc(rs, func(r record.Result) bool { return r.Error == "" })
-		into := &g.perf.beside
 		if tables[0].GPUs || onlyErrors {
-			into = g
+			g.tables, g.notes = append(g.tables, tables...), append(g.notes, notes...)
+		} else {
+			beside := &g.perf.beside
+			beside.Tables, beside.Notes = append(beside.Tables, tables...), append(beside.Notes, notes...)
 		}
-		into.tables, into.notes = append(into.tables, tables...), append(into.notes, notes...)
 		if onlyErrors {
 			return nil
 		}
 	}
-	g.perf.results, g.notes = append(g.perf.results, rs...), append(g.notes, read.Warnings...)
-	for _, c := range read.Calls {
+	g.addPerftest(rs, read)
+	return nil
+}
+
+func (g *Collector) addPerftest(records []record.Result, text *imports.Text) {
+	g.perf.results, g.notes = append(g.perf.results, records...), append(g.notes, text.Warnings...)
+	for _, c := range text.Calls {
 		g.perf.calls = append(g.perf.calls, *c)
 	}
-	return nil
 }
 
 // addPerftestTables builds tables from all perftest logs. Unrecognized files count as failed perftest runs, unless
 // there are other logs too; in that case it returns them.
-func (g *collector) addPerftestTables(unknown []string) ([]string, error) {
-	p := g.perf
+func (g *Collector) addPerftestTables(unknown []string) ([]string, error) {
+	p := &g.perf
 	if len(p.results) == 0 {
 		return unknown, nil
 	}
@@ -250,15 +268,15 @@ func (g *collector) addPerftestTables(unknown []string) ([]string, error) {
 		unknown = nil
 	}
 	runs, err := FromPerftest(p.results, p.calls)
-	if errors.Is(err, ErrNoPerfPairs) && len(g.tables)+len(g.results)+len(p.beside.tables) > 0 {
-		runs, err = Runs{Tables: p.beside.tables, Notes: append(p.beside.notes, err.Error())}, nil
+	if errors.Is(err, ErrNoPerfPairs) && len(g.tables)+len(g.results)+len(p.beside.Tables) > 0 {
+		runs, err = Runs{Tables: p.beside.Tables, Notes: append(p.beside.Notes, err.Error())}, nil
 	}
 	g.tables, g.notes = append(g.tables, runs.Tables...), append(g.notes, runs.Notes...)
 	return unknown, err
 }
 
 // readMixed parses a text that has both a log of nccl-tests and GPU matrices.
-func (g *collector) readMixed(name string, in io.Reader) error {
+func (g *Collector) readMixed(name string, in io.Reader) error {
 	text, err := textio.ReadAll(in, maxMixedText)
 	if err != nil {
 		return err
@@ -284,20 +302,25 @@ func truncatedRuns(worlds []imports.Run) (cuts []TruncatedRun) {
 }
 
 // readLog parses results of busbw or a log of nccl-tests.
-func (g *collector) readLog(name string, text io.Reader) error {
-	var rs, incidents []record.Result
+func (g *Collector) readLog(name string, text io.Reader) error {
+	var records []record.Result
 	held := store.MemoryBudget{}
 	read, err := imports.Read(text, name, func(r record.Result) error {
-		if r.IsIncident() {
-			incidents = append(incidents, r)
-		} else {
-			rs = append(rs, r)
-		}
+		records = append(records, r)
 		return held.Add(&r)
 	})
 	if err != nil {
 		return err
 	}
+	return g.addLog(name, records, read)
+}
+
+func (g *Collector) addLog(name string, records []record.Result, read *imports.Text) error {
+	if g.records == nil {
+		g.records, g.failures = map[*pairs.Table][]record.Result{}, map[string]string{}
+	}
+	rs := sliceutil.Filter(records, func(r record.Result) bool { return !r.IsIncident() })
+	incidents := sliceutil.Filter(records, func(r record.Result) bool { return r.IsIncident() })
 	g.notes = append(g.notes, read.Warnings...)
 	g.results = append(g.results, rs...)
 	g.cuts = append(g.cuts, truncatedRuns(read.Runs)...)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/inputs"
 )
 
 // perfLog returns the output of ib_write_bw on node a for a test with node b.
@@ -30,7 +31,11 @@ func judgeFiles(t *testing.T, files map[string]string) string {
 			t.Fatal(err)
 		}
 	}
-	input, err := Files([]string{dir}, nil)
+	tree, err := inputs.Find([]string{dir}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	input, err := Files(dir, tree.Files)
 	if err != nil {
 		return err.Error()
 	}

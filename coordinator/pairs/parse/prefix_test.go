@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"busbw/reports/textio"
 )
 
 func withPrefix(prefix, text string) string {
@@ -33,7 +35,7 @@ func TestLauncherPrefixes(t *testing.T) {
 			"0: ", "[0] ", "[1,0]<stdout>:", "[pod/w-0/main] ", "Nov 30 10:00:00 login1 job[1234]: ", "(task pid=4321, ip=10.0.0.1) ",
 			"login1: ", "> ", "2026-11-30T10:00:00Z ", "[pod/w-0/main] 0: ",
 		} {
-			input, err := Files([]string{"-"}, strings.NewReader(withPrefix(prefix, text)))
+			input, err := Files("-", []textio.Source{textio.Stdin(strings.NewReader(withPrefix(prefix, text)))})
 			if err != nil {
 				t.Errorf("%s behind %q: %v", name, prefix, err)
 			} else if got := outcome(t, input.Tables[0]); got != want || !strings.HasPrefix(got, "fail") {

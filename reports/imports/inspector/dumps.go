@@ -6,15 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
+	"io/fs"
 
 	"busbw/reports/textio"
 )
 
-// Dir is an io.Reader that concatenates the dumps in a directory and skips its other files.
-type Dir struct {
-	names     []string
+// Dumps is an io.Reader that concatenates the dumps among some files, and skips the others.
+type Dumps struct {
+	files     []textio.Source
 	in        *textio.Text
 	Found     bool // at least one file was a dump
 	lines     *bufio.Reader
@@ -23,14 +22,17 @@ type Dir struct {
 	Truncated int    // files that end within an event, as those of a killed job do
 }
 
-func (d *Dir) Read(p []byte) (int, error) {
+func (d *Dumps) Read(p []byte) (int, error) {
 	for len(d.rest) == 0 {
 		if d.in == nil {
-			if len(d.names) == 0 {
+			if len(d.files) == 0 {
 				return 0, io.EOF
 			}
-			in, err := textio.Open(d.names[0])
-			d.names = d.names[1:]
+			in, err := d.files[0].Open()
+			d.files = d.files[1:]
+			if _, isLost := errors.AsType[*fs.PathError](err); isLost {
+				return 0, err
+			}
 			if err != nil {
 				continue // not a text file
 			}
@@ -68,7 +70,7 @@ func (d *Dir) Read(p []byte) (int, error) {
 }
 
 // Close closes the current file.
-func (d *Dir) Close() error {
+func (d *Dumps) Close() error {
 	if d.in == nil {
 		return nil
 	}
@@ -77,17 +79,7 @@ func (d *Dir) Close() error {
 	return err
 }
 
-// OpenDir lists the regular files of a directory. They are opened as the Dir is read.
-func OpenDir(path string) (*Dir, error) {
-	entries, err := os.ReadDir(path)
-	if err != nil {
-		return nil, err
-	}
-	d := &Dir{lines: bufio.NewReaderSize(nil, 1<<20)}
-	for _, e := range entries {
-		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
-			d.names = append(d.names, filepath.Join(path, e.Name()))
-		}
-	}
-	return d, nil
+// NewDumps returns a reader that opens the files as it goes.
+func NewDumps(files []textio.Source) *Dumps {
+	return &Dumps{files: files, lines: bufio.NewReaderSize(nil, 1<<20)}
 }

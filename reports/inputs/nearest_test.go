@@ -3,17 +3,28 @@ package inputs
 import (
 	"bytes"
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"busbw/reports/imports"
+	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
+	"busbw/reports/store"
+	"busbw/reports/textio"
 )
 
-func TestExpandKeepsLogsAndFaults(t *testing.T) {
+// filesOf returns the paths that Read has parsed, and what it has left out.
+func filesOf(args []string) (files, leftOut []string, err error) {
+	set, err := Read(args, Options{})
+	return sliceutil.Map(set.Files, func(f File) string { return f.Path }), set.LeftOut, err
+}
+
+func TestReadKeepsLogsAndFaults(t *testing.T) {
 	example, err := os.ReadFile("../../docs/examples/series/nodes-2.log")
 	if err != nil {
 		t.Fatal(err)
@@ -31,7 +42,7 @@ func TestExpandKeepsLogsAndFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	files, leftOut, err := Expand([]string{dir})
+	files, leftOut, err := filesOf([]string{dir})
 	want := []string{"crash.err", "n2.log", "n10.log", "other.txt"}
 	if got := sliceutil.Map(files, filepath.Base); err != nil || !slices.Equal(got, want) {
 		t.Errorf("%q, %v; want %q", got, err, want)
@@ -41,7 +52,7 @@ func TestExpandKeepsLogsAndFaults(t *testing.T) {
 	}
 }
 
-func TestExpandKeepsALogThatOnlyWarns(t *testing.T) {
+func TestReadKeepsALogThatOnlyWarns(t *testing.T) {
 	const log = "gpu1:7:7 [0] NCCL INFO NET/IB : No device found.\ngpu1:7:7 [0] NCCL INFO Using network Socket\n" +
 		"gpu1:7:7 [0] NCCL INFO comm 0x1 rank 0 nRanks 16 nNodes 2 localRanks 8 localRank 0 MNNVL 0\n" +
 		"gpu1:7:7 [0] NCCL INFO Channel 00/0 : 0[0] -> 8[0] [send] via NET/Socket/0\n"
@@ -49,7 +60,7 @@ func TestExpandKeepsALogThatOnlyWarns(t *testing.T) {
 	if err := os.WriteFile(path, []byte(log), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if files, leftOut, err := Expand([]string{filepath.Dir(path)}); err != nil || !slices.Equal(files, []string{path}) {
+	if files, leftOut, err := filesOf([]string{filepath.Dir(path)}); err != nil || !slices.Equal(files, []string{path}) {
 		t.Errorf("%q, without %q; %v", files, leftOut, err)
 	}
 }
@@ -75,7 +86,7 @@ func TestEditedLogBesideItsOriginal(t *testing.T) {
 		if err := os.WriteFile(edited, []byte(strings.NewReplacer(c.edits...).Replace(string(log))), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		loaded, err := Load([]string{original, edited})
+		loaded, err := Read([]string{original, edited}, Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,7 +97,7 @@ func TestEditedLogBesideItsOriginal(t *testing.T) {
 	}
 }
 
-func TestExpandPrefersLogsThenSubdirectoriesThenDocuments(t *testing.T) {
+func TestReadPrefersLogsThenSubdirectoriesThenDocuments(t *testing.T) {
 	log, err := os.ReadFile("../../docs/examples/series/nodes-2.log")
 	if err != nil {
 		t.Fatal(err)
@@ -109,11 +120,11 @@ func TestExpandPrefersLogsThenSubdirectoriesThenDocuments(t *testing.T) {
 			if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, text, 0o644)); err != nil {
 				t.Fatal(err)
 			}
-			if files, _, err := Expand([]string{path}); err != nil || !slices.Equal(files, []string{path}) {
+			if files, _, err := filesOf([]string{path}); !slices.Equal(files, []string{path}) {
 				t.Errorf("%s is not read when it is named: %v", name, err)
 			}
 		}
-		files, leftOut, err := Expand([]string{dir})
+		files, leftOut, err := filesOf([]string{dir})
 		got := strings.ReplaceAll(strings.Join(files, " "), dir+"/", "")
 		if err != nil || got != c.want || !strings.Contains(strings.Join(leftOut, ""), c.named) {
 			t.Errorf("%s: read %s, and %q, %v; want %s", c.files, got, leftOut, err, c.want)
@@ -122,7 +133,7 @@ func TestExpandPrefersLogsThenSubdirectoriesThenDocuments(t *testing.T) {
 }
 
 // A tree has files, and links of the form NAME>TARGET.
-func TestExpandNamesEachUnreadDirectory(t *testing.T) {
+func TestReadNamesEachUnreadDirectory(t *testing.T) {
 	log, err := os.ReadFile("../../docs/examples/series/nodes-2.log")
 	if err != nil {
 		t.Fatal(err)
@@ -142,8 +153,7 @@ func TestExpandNamesEachUnreadDirectory(t *testing.T) {
 		{"sweep.json a.jsonl nccl_tuner.conf skipped.txt a.out b c.txt", "a.jsonl", "3 logs not read (a.out, b, c.txt)"},
 		{"a.log run8>gone nccl-2.18>gone", "a.log", "2 links without a target (nccl-2.18, run8)"},
 		{"a.jsonl x.log>gone", "a.jsonl", "1 link without a target (x.log)"},
-		{"a.jsonl b.jsonl.zst>gone", "a.jsonl b.jsonl.zst", ""}, // its reader fails
-		{"a.log job.o47>gone last>gone.log stdout>gone x.log.1>gone", "a.log job.o47 last stdout x.log.1", ""},
+		{"n1/a.log n2/a.log>../n1/a.log n1/latest>a.log", "n1/a.log", ""},
 	} {
 		dir := t.TempDir()
 		for entry := range strings.FieldsSeq(c.tree) {
@@ -159,11 +169,71 @@ func TestExpandNamesEachUnreadDirectory(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		files, leftOut, err := Expand([]string{dir})
+		files, leftOut, err := filesOf([]string{dir})
 		read := strings.ReplaceAll(strings.Join(files, " "), dir+"/", "")
 		named, _, _ := strings.Cut(strings.TrimPrefix(strings.Join(leftOut, "\n"), dir+": left out "), "; ") // without the advice
 		if read != c.read || named != c.named || (err != nil) != (c.read == "") {
 			t.Errorf("%s: read %q, and named %q, %v; expected %q and %q", c.tree, read, named, err, c.read, c.named)
 		}
 	}
+}
+
+func TestALostInputIsAnError(t *testing.T) {
+	for name, target := range map[string]string{
+		"b.jsonl.zst": "gone", "job.o47": "gone", "last": "gone.log", "stdout": "gone", "x.log.1": "gone",
+	} {
+		dir := t.TempDir()
+		err := errors.Join(os.WriteFile(filepath.Join(dir, "a.log"), []byte(wholeLog), 0o600), os.Symlink(target, filepath.Join(dir, name)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Read([]string{dir}, Options{}); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestOnlyAReportBoundsItsResultsFiles(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"a.jsonl", "b.jsonl", "c.jsonl"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(wholeLog), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for limit, isRefused := range map[int]bool{0: false, 2: true, 3: false} {
+		if _, err := Read([]string{dir}, Options{MaxResultsFiles: limit}); (err != nil) != isRefused {
+			t.Errorf("at most %d files: %v", limit, err)
+		}
+	}
+}
+
+// Store gets every record once and in order, wherever the limits of memory are reached.
+func TestRecordsBeyondMemoryAreStored(t *testing.T) {
+	const records = 12
+	log := textio.Source{Open: func() (*textio.Text, error) { return textio.New(strings.NewReader(strings.Repeat(wholeLog, 3)), "") }}
+	for _, room := range []int{0, 5, records, records + 1, 3 * records} {
+		var stored []string
+		r := reader{Options: Options{Store: func(all []record.Result, _ *imports.Text) error {
+			stored = append(stored, sliceutil.Map(all, func(r record.Result) string { return r.Run })...)
+			return nil
+		}}}
+		budget := nearlyFull(room)
+		for _, log.Path = range []string{"a", "b", "c"} {
+			if err := r.add(r.parse(log, &budget)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := r.storeFiles(); err != nil || len(stored) != 3*records || !slices.IsSorted(stored) || (r.set.TooLarge == nil) != (room == 3*records) {
+			t.Errorf("room for %d: stored %q; %v, %v", room, stored, r.set.TooLarge, err)
+		}
+	}
+}
+
+// nearlyFull returns a budget with room for some more records.
+func nearlyFull(room int) (b store.MemoryBudget) {
+	var empty record.Result
+	for range 1<<18 - room {
+		_ = b.Add(&empty)
+	}
+	return b
 }

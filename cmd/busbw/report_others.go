@@ -1,0 +1,164 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"busbw/coordinator/pairs/parse"
+	"busbw/reports/conclusion"
+	"busbw/reports/fmtutil"
+	"busbw/reports/imports"
+	"busbw/reports/record"
+	"busbw/reports/textio"
+	"busbw/worker/capture"
+)
+
+// otherInputs collects the pair tables and the tool output among the inputs of a report. One file may have both.
+type otherInputs struct {
+	name  string // of all inputs, for errors
+	pairs *pairFlags
+	check checkFlags
+
+	tables                   parse.Collector
+	files                    []otherFile // all but the mere tables
+	hasTables, hasToolOutput bool
+	err                      error // about the first file that looks like a table, but cannot be read
+}
+
+type otherFile struct {
+	capture.File
+	isUnknown bool
+}
+
+func (f *reportFlags) newOtherInputs(args []string) *otherInputs {
+	o := &otherInputs{name: strings.Join(args, ", "), pairs: &f.pairs}
+	o.check = checkFlags{from: args, format: f.format, profile: f.profile}
+	o.check.setProfile(f.loadedProfile)
+	o.pairs.format, o.pairs.Profile = f.format, f.loadedProfile
+	if f.format == fmtutil.DetailFormat {
+		o.check.format, o.check.all, o.pairs.format = fmtutil.TableFormat, true, fmtutil.TableFormat
+	}
+	return o
+}
+
+// Read implements inputs.OtherReader.
+func (o *otherInputs) Read(source textio.Source) bool {
+	file := capture.ReadFile(source, o.check.rate)
+	err := o.tables.ReadTables(source)
+	isTable, isToolOutput := err == nil, file.HasToolOutput()
+	isUnknown := !isTable && !isToolOutput
+	if isToolOutput || isUnknown {
+		o.files = append(o.files, otherFile{file, isUnknown})
+	}
+	if isUnknown && !parse.LacksPairs(err) {
+		o.err = cmp.Or(o.err, err)
+	}
+	o.hasTables, o.hasToolOutput = o.hasTables || isTable, o.hasToolOutput || isToolOutput
+	return !isUnknown
+}
+
+// Recognizes implements inputs.OtherReader.
+func (*otherInputs) Recognizes(source textio.Source) bool {
+	text, err := source.Open()
+	if err != nil {
+		return false
+	}
+	defer text.Close()
+	const headBytes = 64 << 10
+	return isOtherInput(text.Peek(headBytes))
+}
+
+// isOtherInput reports whether a text begins like a pair table or tool output.
+func isOtherInput(head []byte) bool {
+	return new(otherInputs).Read(textio.Source{Open: func() (*textio.Text, error) { return textio.New(bytes.NewReader(head), "") }})
+}
+
+// sections returns those of the pair tables and the tool output. An unknown file keeps them from passing as if it did not exist, unless
+// it was named beside results, whose conclusion then names it.
+func (o *otherInputs) sections(out, errs io.Writer, hasResults bool) (all []section) {
+	var captures []capture.File
+	for _, f := range o.files {
+		if f.isUnknown && f.Named && hasResults {
+			continue
+		}
+		if f.isUnknown {
+			o.tables.Skip(f.Path)
+			f.Named = false // its node is unverified, and the others are judged
+		}
+		captures = append(captures, f.File)
+	}
+	if o.err != nil && hasResults {
+		warn(errs, []string{o.err.Error()})
+	}
+	if o.hasTables {
+		all = append(all, section{"pair tables", func() error { return o.showTables(out) }})
+	}
+	if o.hasToolOutput {
+		all = append(all, section{"tool output", func() error { return o.showToolOutput(out, errs, captures) }})
+	}
+	return all
+}
+
+func (o *otherInputs) showTables(out io.Writer) error {
+	if err := o.pairs.prepareForReport(); err != nil {
+		return err
+	}
+	tables, err := o.tables.Input(o.name)
+	if err == nil {
+		err = o.pairs.judgeTables(out, tables, nil)
+	}
+	return cmp.Or(err, o.err)
+}
+
+func (o *otherInputs) showToolOutput(out, errs io.Writer, files []capture.File) error {
+	if err := checkFormat(o.check.format, o.check.formats().Names()); err != nil {
+		return err
+	}
+	found, err := o.check.judgeCaptures(errs, o.name, files)
+	if err != nil {
+		return err
+	}
+	return o.check.show(context.Background(), out, errs, found)
+}
+
+// prepareForReport does for busbw report what validate does for busbw pairs.
+func (f *pairFlags) prepareForReport() error {
+	if err := checkFormat(f.format, pairFormats().Names()); err != nil {
+		return err
+	}
+	if err := readLeaves(&f.PairTests); err != nil {
+		return usageError{err}
+	}
+	return nil
+}
+
+// showPairTest writes the results of busbw pairs, and returns their conclusion. Unlike that command, it does not require a verdict.
+func (f *pairFlags) showPairTest(out io.Writer, tables *parse.Input) (*conclusion.Conclusion, error) {
+	if err := f.prepareForReport(); err != nil {
+		return nil, err
+	}
+	all, err := f.pairJudge().Parsed(tables)
+	if err != nil {
+		return nil, err
+	}
+	return f.write(out, all)
+}
+
+// suggestReport adds a hint to an error about an input without pairs, if busbw report recognizes its format.
+func suggestReport(err error) error {
+	input, ok := errors.AsType[*parse.NoPairsError](err)
+	if !ok {
+		return err
+	}
+	// An error is expected where the start cuts a record; what was read before it is enough.
+	text, _ := imports.Read(bytes.NewReader(input.Start), "", func(record.Result) error { return nil })
+	if text != nil && !text.IsEmpty() || isOtherInput(input.Start) {
+		return fmt.Errorf("%w; busbw report reads this input", err)
+	}
+	return err
+}

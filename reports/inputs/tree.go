@@ -1,0 +1,85 @@
+package inputs
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"busbw/reports/filetree"
+	"busbw/reports/store"
+	"busbw/reports/textio"
+)
+
+// A Tree is the files that the arguments of --from stand for. Documents and job scripts are among them.
+type Tree struct {
+	Name     string          // of all arguments, for errors
+	Files    []textio.Source // in the order of the arguments, and then of their paths
+	Archives []textio.Source // and other files of directories that are no text; they read as empty
+	Warnings []string
+}
+
+// Find returns the named files, and those at any depth of the named directories. "-" is stdin. An error begins with the argument
+// that caused it. The tree has its warnings even then.
+func Find(args []string, stdin io.Reader) (*Tree, error) {
+	t := &Tree{Name: strings.Join(args, ", ")}
+	named := absolutePaths(args)
+	for _, arg := range args {
+		if !isDir(arg) {
+			t.Files = append(t.Files, namedSource(arg, stdin))
+		} else if err := t.addDirectory(arg, named); err != nil {
+			return t, fmt.Errorf("%s: %w", arg, err)
+		}
+	}
+	t.Warnings = asOneWarning(t.Warnings)
+	if len(t.Files) == 0 {
+		return t, fmt.Errorf("%s: the directory has no text file", t.Name)
+	}
+	return t, nil
+}
+
+func (t *Tree) addDirectory(name string, named map[string]bool) error {
+	omitted := omissions{named: named}
+	var paths []string
+	for pending := []string{name}; len(pending) > 0; pending = pending[1:] {
+		dir, err := store.ReadDirectory(pending[0])
+		if err != nil {
+			return err
+		}
+		files := slices.Concat(dir.Results, dir.Others, dir.Foreign)
+		omitted.addLinks(&dir, files)
+		// The logs of a selftest lie beside the recording of its node.
+		if i := slices.Index(files, filepath.Join(dir.Path, filetree.InputsFile)); i >= 0 {
+			files = slices.Delete(files, i, i+1)
+		} else {
+			pending = append(pending, dir.Subdirectories...)
+		}
+		if paths = append(paths, files...); len(paths) > maxFiles {
+			return fmt.Errorf("more than %d files", maxFiles)
+		}
+	}
+	slices.SortFunc(paths, func(a, b string) int { return slices.Compare(strings.Split(a, "/"), strings.Split(b, "/")) })
+	for _, path := range withoutRepeats(paths) {
+		source := listedSource(path)
+		if !isArchive(source) {
+			t.Files = append(t.Files, source)
+			continue
+		}
+		source.Open = func() (*textio.Text, error) { return textio.New(strings.NewReader(""), path) }
+		t.Archives = append(t.Archives, source)
+		omitted.add(omission{noun: "file", reason: "without text", maxNames: maxNames}, []string{path})
+	}
+	t.Warnings = append(t.Warnings, omitted.warning(name)...)
+	return nil
+}
+
+// isArchive reports whether a file has a format that package textio refuses.
+func isArchive(source textio.Source) bool {
+	text, err := source.Open()
+	if err != nil {
+		return !cannotOpen(err)
+	}
+	text.Close()
+	return false
+}
