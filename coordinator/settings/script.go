@@ -23,8 +23,13 @@ const (
 // YAML. Commands with different settings become separate variants, named after their line. The values of overrides
 // take precedence. Variables that the text uses but does not set are resolved with lookup.
 func (m *Matrix) AddFile(overrides Variant, file string, text []byte, lookup func(string) (string, bool)) error {
-	r := &reading{lookup: lookup, assigned: map[string]int{}, noted: map[string]bool{}}
+	r := newReading(lookup)
 	all, err := r.read(string(text))
+	if r.isAborted { // it may have checked an input such as ${1:-}, which the real job has
+		r = newReading(lookup)
+		r.hasInputs = true
+		all, err = r.read(string(text))
+	}
 	if err != nil {
 		return err
 	}
@@ -92,9 +97,15 @@ type reading struct {
 	notes      []string
 	noted      map[string]bool // subjects of the notes
 	incomplete bool            // other files may add settings
+	isAborted  bool            // a script exits with an error before its job
+	hasInputs  bool            // an unknown X in ${X:-} or ${X+x} is undecided, not unset
 	steps      int
 	depth      int
 	err        error // ends the reading
+}
+
+func newReading(lookup func(string) (string, bool)) *reading {
+	return &reading{lookup: lookup, assigned: map[string]int{}, noted: map[string]bool{}}
 }
 
 var (
@@ -171,6 +182,11 @@ func (r *reading) fail(line int, format string, a ...any) {
 	if r.err == nil {
 		r.err = fmt.Errorf("line %d: %s", line, fmt.Sprintf(format, a...))
 	}
+}
+
+// failUnassigned refuses a setting that is written like NAME = VALUE, which neither a shell nor NCCL applies.
+func (r *reading) failUnassigned(line int, name string) {
+	r.fail(line, "%s is not assigned: write NAME=VALUE without blanks", textfmt.Clean(name, maxName))
 }
 
 // note adds a remark, unless its subject has one.

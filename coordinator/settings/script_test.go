@@ -68,6 +68,27 @@ func TestScripts(t *testing.T) {
 		"export @A=1\necho it's":                       "line 2: not a valid shell script",
 		"f() { f; }; f":                                "line 1: the script is too long",
 		"import os\nos.environ['@A'] = '1'":            "line 2: busbw does not read Python",
+		// a script that checks its inputs
+		"c=${1:-}\nif [ -z \"$c\" ]; then exit 1; fi\nexport @A=${X:-2}\nsrun a $c":             "j map[@A:2]",
+		"export @A=1\n[[ -n ${T:-\"\"} ]] || { echo no; exit 2; }\nexport @A=2\nsrun a":         "j map[@A:2]",
+		"die() { exit 1; }\n[ -z ${T+x} ] && die\n[ -n \"${@A:-}\" ] || export @A=2\nsrun a":    "j map[@A:2]",
+		"sbatch <<'E'\n[ \"${SLURM_JOB_ID:-}\" -a 1 ]\n[ \"${T-}\" ] || exit 1\n@A=1 srun a\nE": "j map[@A:1]",
+		"case ${1:-} in\na) export @A=1;;\nb) export @A=2;;\n*) exit 1\nesac\nsrun a":           "line 3: @A depends on a condition",
+		"export @A=1\n[ ${M:-none} = none ] && exit 1\nexport @A=2\nsrun a":                     "line 2: the script exits here",
+		"export @A=1\n[ -n \"${D:-}\" ] && export @B=1\npython a.py && exit\nexit 1":            "j map[@A:1]",
+		// set -e
+		"set -eu\n@A=1 srun a\nfalse\n@A=2 srun a":                                                      "j map[@A:1]",
+		"set -o errexit\nf() { return 1; }\nif a; then export @A=2; f; else export @A=1; fi\nsrun a":    "j map[@A:1]",
+		"set -e\nf() { false; export @A=1; }\nf || :\n! true\nfalse && a\nif false; then :; fi\nsrun a": "j map[@A:1]",
+		"set -e\nset +e\nfalse\n@A=1 srun a":                                                            "j map[@A:1]",
+		"set -e\ntest -n \"${T:-}\"\nmodule load a\nexport @A=1":                                        "j map[@A:1]",
+		// a command in a here-document
+		"read -r -d '' c <<E\nexport @A=1 \\\n&& python a.py\nE\nsrun bash -c \"$c\"": "j map[@A:1]",
+		"read -r a b <<E\n1 2\nE\n@A=$a srun a":                                       "line 4: @A depends on read",
+		// not an assignment
+		"@A=1\n@B = 2":               "line 2: @B is not assigned",
+		"@A=1\n@B 2":                 "line 2: @B is not assigned",
+		"export @A=1\nexport @B = 2": "line 2: @B is not assigned",
 		// YAML
 		"- mpirun\n- -x\n- @A=1\n---\nargs: [\"mpirun\", \"-x\", \"@B=2,3\"]":         "j:1 map[@A:1] j:5 map[@B:2,3]",
 		"command: [mpirun]\nargs: [-x, @A=1, -x, @B]\nenv:\n- name: @B\n  value: 064": "j map[@A:1 @B:064]",

@@ -94,6 +94,8 @@ func (s *shell) declare(c *syntax.DeclClause) outcome {
 			switch {
 			case strings.HasPrefix(word, "-"), strings.HasPrefix(word, "+"):
 				options = append(options, word)
+			case strings.HasPrefix(word, "=") && len(all) > 0 && isSetting(all[len(all)-1].name):
+				s.failUnassigned(s.line, all[len(all)-1].name)
 			case isUndecided(name):
 				s.noteUnread(s.line, sourceOf(a.Value))
 				for _, hidden := range s.settingsNamedIn(name) {
@@ -200,6 +202,9 @@ func (s *shell) dispatch(c invocation) outcome {
 		s.noteUnread(s.line, "module")
 		return s.either()
 	}
+	if isSetting(name) {
+		s.failUnassigned(s.line, name)
+	}
 	if s.changeVariables(name, args) {
 		return s.succeed()
 	}
@@ -228,6 +233,8 @@ func (s *shell) jump(builtin string, args []string) {
 			status = truthOf(n == 0)
 		}
 		s.function.returned = s.join(s.function.returned, s.function.leave(s.decide(status)))
+	case (builtin == "exit" || builtin == "return") && n != 0:
+		s.abortLine = s.line
 	case builtin == "exit" || builtin == "return" || len(s.loops) == 0:
 		s.exited = s.merge(s.exited, s.now)
 	default:
@@ -276,23 +283,41 @@ func (s *shell) changeVariables(name string, args []string) bool {
 	return true
 }
 
-// setOptions follows set -a and set -- ARGUMENTS.
+// setOptions follows set -a, set -e and set -- ARGUMENTS.
 func (s *shell) setOptions(args []string) {
 	for i, a := range args {
-		isOption := strings.HasPrefix(a, "-") || strings.HasPrefix(a, "+")
-		switch {
-		case a == "--":
+		if a == "--" {
 			s.store(argumentsKey, variable{list: args[i+1:]})
 			return
-		case isOption && (strings.Contains(a, "a") || i+1 < len(args) && args[i+1] == "allexport"):
-			s.store(exportAllKey, variable{value: strings.Trim(a[:1], "+")})
+		}
+		if !strings.HasPrefix(a, "-") && !strings.HasPrefix(a, "+") {
+			continue
+		}
+		has := func(letter, name string) bool {
+			return strings.Contains(a, letter) || i+1 < len(args) && args[i+1] == name
+		}
+		option := variable{value: strings.Trim(a[:1], "+")}
+		if has("a", "allexport") {
+			s.store(exportAllKey, option)
+		}
+		if has("e", "errexit") {
+			s.store(exitOnErrorKey, option)
 		}
 	}
 }
 
-// readInto makes the variables undecided that a builtin such as read sets.
+// readsWholeInput reports whether the arguments of read put all of its input into one variable.
+func readsWholeInput(args []string) bool {
+	options := args[:max(0, len(args)-1)]
+	return slices.Equal(options, []string{"-r", "-d", ""}) || slices.Equal(options, []string{"-rd", ""})
+}
+
+// readInto follows a builtin such as read. What it sets is undecided, unless that is a whole here-document.
 func (s *shell) readInto(builtin string, args []string) {
 	switch {
+	case builtin == "read" && s.stdin != nil && readsWholeInput(args):
+		s.set(args[len(args)-1], variable{value: strings.Trim(s.stdin.text, " \t\n")})
+		return
 	case builtin == "printf" && len(args) > 1 && args[0] == "-v":
 	case builtin == "getopts":
 		args = append(slices.Clip(args), "OPTARG")

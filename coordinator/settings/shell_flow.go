@@ -30,7 +30,9 @@ type shell struct {
 	stdout       *input // what the current statement printed, if it is known
 	onLauncher   bool   // a launcher started this shell, so its commands are the job
 	asksQuestion bool   // in a condition or a command substitution, where an unknown program is not the job
-	exited       *state
+	isTested     bool   // the status is used, as in a condition, so set -e does not apply
+	exited       *state // the paths that exit without an error
+	abortLine    int    // of the last exit with an error, or 0
 	function     *frame
 	loops        []*loop
 }
@@ -85,10 +87,17 @@ func (s *shell) spend(steps int) {
 	}
 }
 
-// runScript follows a whole script, and returns its last state.
+// runScript follows a whole script, and returns its last state, or nil if it never ends without an error.
 func (s *shell) runScript(text string) *state {
+	found := len(s.commands)
 	s.applyDirectives(text)
-	return s.merge(s.after(s.runText(text)), s.exited)
+	end := s.after(s.runText(text))
+	end = s.merge(end, s.exited)
+	if end == nil && s.abortLine > 0 && !slices.ContainsFunc(s.commands[found:], command.isJob) {
+		s.isAborted = true
+		s.fail(s.abortLine, "the script exits here with an error, before its job: export the variables that it checks")
+	}
+	return end
 }
 
 // runText parses and follows shell text.
@@ -130,6 +139,14 @@ func (s *shell) ask(stmts []*syntax.Stmt) outcome {
 	outer := s.asksQuestion
 	s.asksQuestion = true
 	defer func() { s.asksQuestion = outer }()
+	return s.runTested(stmts...)
+}
+
+// runTested follows statements whose failure does not end a script with set -e.
+func (s *shell) runTested(stmts ...*syntax.Stmt) outcome {
+	outer := s.isTested
+	s.isTested = true
+	defer func() { s.isTested = outer }()
 	return s.runAll(stmts)
 }
 
@@ -139,9 +156,10 @@ func (s *shell) run(st *syntax.Stmt) outcome {
 		return outcome{}
 	}
 	s.line = s.lineOf(st.Pos())
-	stdin := s.stdin
+	stdin, isTested := s.stdin, s.isTested
 	s.depth++
-	defer func() { s.depth, s.stdin = s.depth-1, stdin }()
+	s.isTested = isTested || st.Negated
+	defer func() { s.depth, s.stdin, s.isTested = s.depth-1, stdin, isTested }()
 	s.spend(1 + len(s.now.vars)/variablesStep)
 	s.redirectInput(st.Redirs)
 	s.stdout = nil
@@ -157,7 +175,20 @@ func (s *shell) run(st *syntax.Stmt) outcome {
 	if st.Negated {
 		return outcome{o.failed, o.ok}
 	}
+	if s.exitsOnError(st.Cmd, o) {
+		s.abortLine = s.lineOf(st.Pos())
+		return outcome{}
+	}
 	return o
+}
+
+// exitsOnError reports whether set -e ends the script, because a command is certain to fail.
+func (s *shell) exitsOnError(command syntax.Command, o outcome) bool {
+	switch command.(type) {
+	case *syntax.CallExpr, *syntax.Subshell, *syntax.TestClause, *syntax.ArithmCmd:
+		return !s.isTested && o.ok == nil && o.failed != nil && o.failed.vars[exitOnErrorKey].value == "-"
+	}
+	return false
 }
 
 func (s *shell) runCommand(command syntax.Command) outcome {
@@ -208,12 +239,12 @@ func (s *shell) runCommand(command syntax.Command) outcome {
 // subshell follows commands whose assignments, exit and return do not reach this shell.
 func (s *shell) subshell(run func() outcome) (o outcome) {
 	saved := *s
-	s.exited, s.function, s.loops = nil, nil, nil
+	s.exited, s.abortLine, s.function, s.loops = nil, 0, nil, nil
 	inner := run()
 	if inner.ok != nil || s.exited != nil {
 		o.ok = saved.now
 	}
-	if inner.failed != nil || s.exited != nil {
+	if inner.failed != nil || s.exited != nil || s.abortLine > 0 {
 		o.failed = saved.now
 	}
 	*s = saved
@@ -223,10 +254,10 @@ func (s *shell) subshell(run func() outcome) (o outcome) {
 func (s *shell) runBinary(c *syntax.BinaryCmd) outcome {
 	switch c.Op {
 	case syntax.AndStmt:
-		x := s.run(c.X)
+		x := s.runTested(c.X)
 		return s.join(outcome{failed: x.failed}, s.runFrom(x.ok, c.Y))
 	case syntax.OrStmt:
-		x := s.run(c.X)
+		x := s.runTested(c.X)
 		return s.join(outcome{ok: x.ok}, s.runFrom(x.failed, c.Y))
 	}
 	var piped *input

@@ -112,6 +112,11 @@ func distinctJobs(commands []command) (jobs []command) {
 	return jobs
 }
 
+// isJob reports whether c is more than a program that may prepare the job.
+func (c command) isJob() bool {
+	return c.kind >= launched || c.kind == likelyJob && len(c.settings) > 0
+}
+
 func (c command) hasSameSettings(o command) bool {
 	return maps.EqualFunc(c.settings, o.settings, variable.equal)
 }

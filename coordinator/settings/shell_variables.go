@@ -42,6 +42,7 @@ type variables map[string]variable
 const (
 	argumentsKey   = "@"
 	exportAllKey   = "-a" // set -a
+	exitOnErrorKey = "-e" // set -e
 	functionPrefix = "function "
 	shadowedPrefix = "shadowed " // then a function's depth and the name of its local variable
 	filePrefix     = "file "     // the text that the script wrote to a file

@@ -184,6 +184,9 @@ func (s *shell) resolveParameter(p *syntax.ParamExp) syntax.WordPart {
 		if p.Exp.Word != nil && slices.ContainsFunc(p.Exp.Word.Parts, hasEscape) { // their meaning depends on the quotes outside
 			return &syntax.Lit{Value: s.unsupported(p)}
 		}
+		if s.isInput(p.Param.Value) && isEmptyWord(p.Exp.Word) {
+			return &syntax.Lit{Value: s.undecided(cause{kind: unknownVariable, source: "$" + p.Param.Value}, "")}
+		}
 		resolved := *p
 		resolved.Exp = &syntax.Expansion{Op: p.Exp.Op, Word: s.resolveWord(p.Exp.Word)}
 		return &resolved
@@ -201,6 +204,14 @@ func (s *shell) resolveParameter(p *syntax.ParamExp) syntax.WordPart {
 	return p
 }
 
+// isInput reports whether a variable may be one that the script demands from its caller.
+func (s *shell) isInput(name string) bool {
+	_, known := s.get(name)
+	return s.hasInputs && !known && !isSetting(name)
+}
+
+func isEmptyWord(w *syntax.Word) bool { return w == nil || strings.Trim(sourceOf(w), `"'`) == "" }
+
 func hasOperator(p *syntax.ParamExp, operators ...syntax.ParExpOperator) bool {
 	return p.Exp != nil && slices.Contains(operators, p.Exp.Op)
 }
@@ -211,7 +222,8 @@ func (s *shell) compute(part syntax.WordPart) string {
 	replacements := 0
 	syntax.Walk(part, func(n syntax.Node) bool {
 		if e, ok := n.(*syntax.ParamExp); ok {
-			if hasOperator(e, syntax.DefaultUnset, syntax.DefaultUnsetOrNull, syntax.AlternateUnset, syntax.AlternateUnsetOrNull) {
+			if hasOperator(e, syntax.DefaultUnset, syntax.DefaultUnsetOrNull) ||
+				hasOperator(e, syntax.AlternateUnset, syntax.AlternateUnsetOrNull) && !s.isInput(e.Param.Value) {
 				p.defaulted = append(p.defaulted, e.Param.Value)
 			}
 			if e.Repl != nil {
