@@ -32,7 +32,7 @@ const (
 )
 
 // Decode decodes the single document in text, which may be a fenced block in Markdown. Unknown fields and values of
-// the wrong type are errors that name the field. It recovers from the YAML library's panics on malformed input.
+// the wrong type are errors that name the field and its line. It recovers from the YAML library's panics on malformed input.
 func Decode(text []byte, into any) (err error) {
 	defer func() {
 		if recover() != nil {
@@ -61,7 +61,7 @@ func Decode(text []byte, into any) (err error) {
 		return errors.New(formatError(err, text))
 	}
 	if err := checkType("", reflect.TypeOf(into), all); err != nil {
-		return err
+		return err.withLine(documents[0])
 	}
 	if err := yaml.NodeToValue(documents[0], into, yaml.Strict()); err != nil {
 		return errors.New(formatError(err, text))

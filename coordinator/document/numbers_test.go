@@ -37,3 +37,26 @@ func TestTextKeepsItsDigits(t *testing.T) {
 		}
 	}
 }
+
+func TestWrongFieldsHaveTheirLine(t *testing.T) {
+	for text, want := range map[string]string{
+		"# a\nname: a\nnodes: 0x40":                       "line 3: nodes is",
+		"ports:\n- gbps: 1\n\n- name: a\n  gbps: fast":    "line 5: ports[1].gbps is",
+		"ports: [{gbps: 1},\n  {gbps: 0b1}]":              "line 2: ports[1].gbps is",
+		"ports:\n- gbps: 1\n- 7":                          "line 3: ports[1] is",
+		"name: a\nprots:\n  a: 1":                         "line 2: unknown field",
+		"Our cluster:\n\n```yaml\nname: a\nnodes: x\n```": "line 5: nodes is",
+	} {
+		var d struct {
+			Name  string `yaml:"name"`
+			Nodes int    `yaml:"nodes"`
+			Ports []struct {
+				Name string  `yaml:"name"`
+				Gbps float64 `yaml:"gbps"`
+			} `yaml:"ports"`
+		}
+		if err := Decode([]byte(text), &d); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q: %v; expected %s", text, err, want)
+		}
+	}
+}

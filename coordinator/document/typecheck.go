@@ -1,6 +1,7 @@
 package document
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -10,24 +11,51 @@ import (
 	"strings"
 
 	"github.com/goccy/go-yaml"
+	"github.com/goccy/go-yaml/ast"
 
 	"busbw/reports/textfmt"
 )
 
+// A fieldError is about the field at a path such as ports[1].gbps.
+type fieldError struct{ path, message string }
+
+func (e *fieldError) Error() string { return e.message }
+
+// withLine adds the line of the field in a document.
+func (e *fieldError) withLine(document ast.Node) error {
+	finder := &lineFinder{path: "$." + e.path}
+	ast.Walk(finder, document)
+	if finder.line == 0 {
+		return e
+	}
+	return fmt.Errorf("line %d: %w", finder.line, e)
+}
+
+// A lineFinder finds the line of the first node with a path.
+type lineFinder struct {
+	path string
+	line int
+}
+
+// Visit implements ast.Visitor.
+func (f *lineFinder) Visit(n ast.Node) ast.Visitor {
+	if f.line == 0 && n != nil && n.GetPath() == f.path {
+		f.line = n.GetToken().Position.Line
+	}
+	return f
+}
+
 // checkType returns an error that names the first field whose value does not fit type t. Types with their own
 // unmarshaler are left to the decoder.
-func checkType(path string, t reflect.Type, v any) error {
+func checkType(path string, t reflect.Type, v any) *fieldError {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
 	if v == nil || hasUnmarshaler(t) {
 		return nil
 	}
-	wrong := func(want string) error {
-		if path == "" {
-			return fmt.Errorf("the document is %s: expected %s", formatValue(v), want)
-		}
-		return fmt.Errorf("%s is %s: expected %s", path, formatValue(v), want)
+	wrong := func(want string) *fieldError {
+		return &fieldError{path, fmt.Sprintf("%s is %s: expected %s", cmp.Or(path, "the document"), formatValue(v), want)}
 	}
 	switch t.Kind() {
 	case reflect.Struct:
@@ -68,7 +96,7 @@ func checkType(path string, t reflect.Type, v any) error {
 }
 
 // checkFields checks the fields in sorted order, so that the error is deterministic.
-func checkFields(path string, t reflect.Type, all map[string]any) error {
+func checkFields(path string, t reflect.Type, all map[string]any) *fieldError {
 	names := slices.Sorted(maps.Keys(all))
 	known := fieldNames(t)
 	for _, name := range names {
@@ -83,7 +111,7 @@ func checkFields(path string, t reflect.Type, all map[string]any) error {
 			if k := Nearest(name, keys); k != "" {
 				near = fmt.Sprintf("did you mean %q?", k)
 			}
-			return fmt.Errorf("unknown field %q: %s", textfmt.Sanitize(full, maxQuote), near)
+			return &fieldError{full, fmt.Sprintf("unknown field %q: %s", textfmt.Sanitize(full, maxQuote), near)}
 		}
 		if err := checkType(full, t.Field(i).Type, all[name]); err != nil {
 			return err
