@@ -21,6 +21,7 @@ import (
 	"strings"
 	"syscall"
 
+	"busbw/reports/lazyregexp"
 	"busbw/reports/textfmt"
 )
 
@@ -88,10 +89,17 @@ func readSecret(path string, ofWorker bool) (Secret, error) {
 	return s, nil
 }
 
+// keyLike matches a path that ends like the output of openssl rand -hex or -base64. No message may repeat it.
+var keyLike = lazyregexp.New(`(?:^|/)[0-9a-fA-F]{32,}\s*$|[A-Za-z0-9+/]{22}==?\s*$`)
+
 // readKey reads a key from a file, ignoring surrounding whitespace. Only the owner may have access to the file, except
 // that a file owned by root may be group-readable.
 func readKey(path string, ofWorker bool) ([]byte, error) {
 	f, err := os.Open(path)
+	if err != nil && keyLike.MatchString(path) {
+		return nil, errors.New("secret: expected the path of a file, but this looks like the key itself: " +
+			"save it in a file with mode 600, and give that file's path")
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("secret: %w; all nodes need the same one; make it once: openssl rand -hex 32 > %s && %s",
 			err, textfmt.ShellQuote(path), protectCommand(path))

@@ -105,3 +105,17 @@ func TestServiceKeyRemedy(t *testing.T) {
 		t.Errorf("in the group: %s", got)
 	}
 }
+
+func TestKeyInPlaceOfItsPathIsNotShown(t *testing.T) {
+	hexKey := strings.Repeat("0123456789abcdef", 4)
+	for _, key := range []string{hexKey, strings.Repeat(hexKey, 8), "q83vEjRWeJC/q83vEjRWeJC+q83vEjRWeJCrze8SNFY="} {
+		for _, path := range []string{key, filepath.Join(t.TempDir(), key)} { // worker.yaml adds its directory
+			if _, err := ReadSecret(path); err == nil || strings.Contains(err.Error(), key[:8]) {
+				t.Errorf("%s: %v", path, err)
+			}
+		}
+	}
+	if _, err := ReadSecret("no/such/key"); err == nil || !strings.Contains(err.Error(), "no/such/key") {
+		t.Errorf("expected the path: %v", err)
+	}
+}
