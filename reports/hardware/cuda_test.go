@@ -18,7 +18,8 @@ func TestLogsAndCodesGiveTheSameCUDAError(t *testing.T) {
 			t.Errorf("%q of another program: %t", e.text, ok)
 		}
 		id := findingid.Of(e.ID)
-		if blamesNode := id.Kind == findingid.Node && id.Basis != findingid.Circumstantial; blamesNode != slices.Contains([]int{100, 101, 214}, e.Code) {
+		blamesNode := id.Kind == findingid.Node && id.Basis != findingid.Circumstantial
+		if blamesNode != slices.Contains([]int{100, 101, 214}, e.Code) {
 			t.Errorf("error %d has the id %s", e.Code, e.ID)
 		}
 	}

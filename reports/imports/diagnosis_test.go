@@ -106,12 +106,13 @@ func stepCases() map[string]stepCase {
 	const failure = "ncclInternalError: Internal check failed.\n"
 	type logs = []string
 	return map[string]stepCase{
-		"a known error, then a guess":    {logs{one.fails(), one.warns(noShm).fails()}, "--shm-size", "selftest"},
-		"a known error, then evidence":   {logs{bridge.warns(noShm).fails()}, "--shm-size", "IFNAME"},
-		"evidence, then a guess":         {logs{two.fails(), bridge.fails()}, "reachable interface", "selftest"},
-		"a hang that Slurm ends":         {logs{bridge.hangs() + timeLimit}, "reachable interface", "enough time"},
-		"a bridge on one node":           {logs{one.info("Bootstrap : Using docker0:172.17.0.1<0>").fails()}, "selftest", "interface"},
-		"an error of CUDA":               {logs{one.text + "a: Test CUDA failure c.cu:1 'CUDA driver is a stub library'\n"}, "stubs", "selftest"},
+		"a known error, then a guess":  {logs{one.fails(), one.warns(noShm).fails()}, "--shm-size", "selftest"},
+		"a known error, then evidence": {logs{bridge.warns(noShm).fails()}, "--shm-size", "IFNAME"},
+		"evidence, then a guess":       {logs{two.fails(), bridge.fails()}, "reachable interface", "selftest"},
+		"a hang that Slurm ends":       {logs{bridge.hangs() + timeLimit}, "reachable interface", "enough time"},
+		"a bridge on one node":         {logs{one.info("Bootstrap : Using docker0:172.17.0.1<0>").fails()}, "selftest", "interface"},
+		"an error of CUDA": {
+			logs{one.text + "a: Test CUDA failure c.cu:1 'CUDA driver is a stub library'\n"}, "stubs", "selftest"},
 		"a local error in GPU memory":    {logs{two.warns("NET/IB : Got completion with error 4, opcode 0").fails()}, "ACS", "lkey"},
 		"a hang without peer access":     {logs{one.hangs(), noP2P.hangs()}, "selftest", "NCCL_P2P_DISABLE"},
 		"a pass without peer access":     {logs{one.hangs(), noP2P.runs(9)}, "turn off ACS", "try 2 ranks"},
@@ -129,9 +130,11 @@ func stepCases() map[string]stepCase {
 		"a harmful setting":      {logs{noP2P.runs(9), one.runs(9)}, "unset it", "as fast"},
 		"as slow without it":     {logs{noP2P.runs(9), one.info("Using network IB").runs(9)}, "", "unset"},
 		"no network in the test": {logs{one.with("NCCL_IB_DISABLE", "1").runs(9), one.runs(90)}, "", "unset"},
-		"versions of the nodes":  {logs{node("a", "NCCL version 2.14.3") + failure, node("b", "NCCL version 2.19.3")}, "2.14.3 on a", "selftest"},
-		"a setting on one node":  {logs{node("a", "NCCL_ANY set by environment to 7"), node("b") + failure}, "NCCL_ANY=7 on a", "selftest"},
-		"jobs on separate nodes": {logs{one.info("NCCL version 2.14.3").fails(), jobOn("z").info("NCCL version 2.19.3").runs(9)}, "selftest", "2.1"},
+		"versions of the nodes": {
+			logs{node("a", "NCCL version 2.14.3") + failure, node("b", "NCCL version 2.19.3")}, "2.14.3 on a", "selftest"},
+		"a setting on one node": {logs{node("a", "NCCL_ANY set by environment to 7"), node("b") + failure}, "NCCL_ANY=7 on a", "selftest"},
+		"jobs on separate nodes": {
+			logs{one.info("NCCL version 2.14.3").fails(), jobOn("z").info("NCCL version 2.19.3").runs(9)}, "selftest", "2.1"},
 	}
 }
 
