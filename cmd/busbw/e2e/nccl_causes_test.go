@@ -106,7 +106,7 @@ func TestOnlyAFatalWarningOfTheFailedCallExplainsIt(t *testing.T) {
 		{"GetUniqueId 0 -1 " + nvlsWarning, "CommInitRank 1 -1 " + unknownWarning, ""},
 		{"CommInitRank 0 -1 misc/ibvsymbols.cc:9 Failed to open libibverbs.so[.1]", "CommInitRank 1 -1 " + unknownWarning, ""},
 		{"CommInitRank 0 -1 " + nvlsWarning, "AllReduce 1 -1 " + unknownWarning, ""},
-		{"CommInitRank 1 -1 enqueue.cc:1400 Cuda failure 999 'unknown error'", "", ""},
+		{"CommInitRank 1 -1 enqueue.cc:1400 Cuda failure 1 'invalid argument'", "", ""},
 		{"AllReduce 0 -1 " + nvlsWarning, "AllReduce 1 -1 " + unknownWarning, nvls.What},
 		{"CommInitRank 0 -1 " + nvlsWarning, "CommInitRank 1 -1 misc/socket.cc:9 socketStartConnect: connect to 127.0.0.1<9> failed", nvls.What},
 	}) {
