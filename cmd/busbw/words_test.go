@@ -21,7 +21,7 @@ func TestNoWordIsComparedAsLiteral(t *testing.T) {
 	// and these are names of columns, flags, settings and a command, the same by chance.
 	chance := []string{`reports/compare/differences.go "memory"`, `reports/compare/differences.go "link"`, `cmd/busbw/flags_slurm.go "pairs"`,
 		`cmd/busbw/completion.go "memory"`, `cmd/busbw/getopt.go "memory"`, `coordinator/plan/ncclfit.go "gpu"`,
-		`reports/terminal/command.go "rdma"`}
+		`reports/terminal/command.go "rdma"`, `coordinator/settings/manifest.go "run"`, `coordinator/settings/shell_launch.go "run"`}
 	files, names, literals := token.NewFileSet(), map[string]string{}, map[*ast.BasicLit]bool{}
 	compared := func(es ...ast.Expr) {
 		for _, e := range es {
