@@ -29,6 +29,7 @@ func TestAsStandsForTheDefaultsOfEachProgram(t *testing.T) {
 	for _, op := range strings.Fields("all_reduce all_gather broadcast reduce_scatter reduce alltoall scatter gather sendrecv") {
 		want := mustParseRun(t, defaultsOfNCCLTests+" --op "+op)
 		for _, name := range []string{op + "_perf", "./build/" + op + "_perf", "/opt/" + op + "_perf_mpi"} {
+			want.Request.AsProgram = true
 			if got := mustParseRun(t, "--as "+name); !reflect.DeepEqual(got.Request, want.Request) || got.format != want.format {
 				t.Errorf("%s: format %s\ngot  %+v\nwant %+v", name, got.format, got.Request, want.Request)
 			}

@@ -71,6 +71,7 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 	r := &bench.Request{
 		Verb: record.RunVerb, Scopes: f.scopes, Time: f.time, Rotate: !f.noRotate, Huge: f.huge, Algorithms: f.algos,
 		Memory: f.memory, NoGraph: f.noGraph, Engines: f.engines, Register: f.register, MayLowerSizes: f.sizes == nil,
+		AsProgram: f.as.isSet(),
 	}
 	var err error
 	if r.Sizes, err = f.sizeList(); err != nil {

@@ -25,7 +25,8 @@ import (
 // placeFlags select the nodes on which a command measures.
 type placeFlags struct {
 	cluster      clusterFlags
-	local        string // NODESxRANKS
+	local        string    // NODESxRANKS
+	ncclLog      io.Writer // see launch.Client; only run sets it
 	nodes, ranks int
 	wait         time.Duration
 	allowFewer   bool     // continue with fewer than --nodes workers
@@ -130,6 +131,7 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 		if err != nil {
 			return nil, nil, err
 		}
+		l.NCCLLog = f.ncclLog
 		l.Stacks = errs // nobody can read the logs of these workers
 		return l, l.Started, nil
 	}
@@ -152,7 +154,7 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 		c.Close()
 		return nil, nil, err
 	}
-	f.deadHosts = dead
+	f.deadHosts, c.NCCLLog = dead, f.ncclLog
 	return c, members, nil
 }
 

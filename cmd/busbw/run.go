@@ -29,10 +29,11 @@ type runFlags struct {
 	measure.RunOptions
 	format, trace string
 	profile       profileFlags
-	loadedProfile *profile.Profile // nil without --profile
-	machineGPUs   int              // of this machine, if --local or its default has several nodes
-	testFlags     string           // see testFlagsOf
-	unscopedFlags string           // the same without --scope
+	loadedProfile *profile.Profile  // nil without --profile
+	ncclTable     *render.NCCLTable // the one that the run has begun; may be nil
+	machineGPUs   int               // of this machine, if --local or its default has several nodes
+	testFlags     string            // see testFlagsOf
+	unscopedFlags string            // the same without --scope
 }
 
 func runCommand() *cobra.Command {
@@ -144,6 +145,10 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 		live := render.NewLiveWith(out, f.outputOptions())
 		f.Row = func(r record.Result) { _ = live.Row(r) } // results are stored even if the output is closed
 	}
+	if f.format == fmtutil.NCCLFormat {
+		f.ncclTable = render.NewNCCLTable(out, f.outputOptions())
+		f.Table = f.ncclTable
+	}
 	if f.Request.OnNCCL() && !f.resumesTrial() {
 		f.fitLocalToNCCL(cmd.Context(), cmd.Flags(), &f.placeFlags)
 	}
@@ -162,6 +167,7 @@ func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
 	if first := f.firstResumed(); first != nil {
 		f.resumeName(first.Hosts)
 	}
+	f.ncclLog = errs
 	var got measure.Outcome
 	var end error
 	err = withTrace(f.trace, f.Request, errs, func() { got, end = measure.Run(cmd.Context(), f.setup(errs), f.RunOptions) })

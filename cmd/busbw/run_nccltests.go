@@ -59,13 +59,13 @@ func (f *runFlags) outputOptions() render.NCCLTestsOptions {
 	return o
 }
 
-// writeNCCLText writes --format nccl. Parsers of nccl-tests take the numbers of any table for those of their test.
+// writeNCCLText completes --format nccl. Parsers of nccl-tests take the numbers of any table for those of their test.
 func (f *runFlags) writeNCCLText(out, errs io.Writer, results []record.Result) error {
 	if n := len(render.NCCLTests(results, f.outputOptions())); n > 1 {
 		fmt.Fprintf(errs, "busbw: note: the output has %d tables, but parsers of nccl-tests expect one: "+
 			"select one test, as with --op all_reduce --scope global\n", n)
 	}
-	return render.WriteNCCLTests(out, results, f.outputOptions())
+	return cmp.Or(f.ncclTable, render.NewNCCLTable(out, f.outputOptions())).Finish(results)
 }
 
 // noteDifferences says how results differ from those of nccl-tests, if their format has no header for that.

@@ -109,6 +109,9 @@ func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, v *verdict.Ve
 		writeChanges(out, v.Changes)
 	} else {
 		writeChanges(errs, v.Changes)
+		if text := conclusion.GPUProcessesIn(got.Results); text != "" { // this format has no place for the conclusion's notes
+			terminal.Notice(errs, "busbw: note: "+text)
+		}
 	}
 	return writeConclusion(out, errs, f.format, &v.Conclusion)
 }

@@ -42,3 +42,8 @@ func (b *Bench) barriersOverTCP(why string) {
 	b.verbs = nil
 	b.ncclNotes = append(b.ncclNotes, "barriers between nodes use TCP, because busbw's own queue pairs do not connect: "+why)
 }
+
+// barriersLine returns the header line of a launch whose barriers use TCP.
+func barriersLine(why string) string {
+	return "link between nodes: tcp (" + why + "); it carries only barriers, and NCCL selects its own network"
+}

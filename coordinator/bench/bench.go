@@ -37,10 +37,11 @@ type Bench struct {
 	Run           string          // run ID
 	Launch        int
 	Nodes         []launch.Node
-	Source        string      // "busbw VERSION"
-	Token         []byte      // 32 random bytes that authenticate this launch's connections
-	Calibration   Calibration // if an earlier launch has filled it in, Open does not measure the limits
-	ResumedOn     string      // Measure moves it into the next result
+	Source        string           // "busbw VERSION"
+	Token         []byte           // 32 random bytes that authenticate this launch's connections
+	Calibration   Calibration      // if an earlier launch has filled it in, Open does not measure the limits
+	ResumedOn     string           // Measure moves it into the next result
+	GPUProcesses  []record.Finding // likewise
 	session       commander
 	req           *Request
 	addrs         []string
@@ -86,7 +87,8 @@ const commandGrace = 60 * time.Second
 func (b *Bench) openBody() launch.OpenBody {
 	req := b.req
 	gpus := req.Memory == MemoryGPU || req.Memory == MemoryAuto
-	return launch.OpenBody{Token: b.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus, OnlyBarriers: req.onlyBarriers()}
+	return launch.OpenBody{Token: b.Token, Rails: req.Rails, MaxPorts: req.MaxPorts, GPUs: gpus,
+		OnlyBarriers: req.onlyBarriers(), BarriersOverTCP: req.AsProgram}
 }
 
 // Open makes every node listen, checks that the nodes are compatible, chooses memory and transport, and measures

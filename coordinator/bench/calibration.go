@@ -166,7 +166,9 @@ func (b *Bench) measureGPULimits(ctx context.Context, nodes []launch.OpenReply) 
 	}
 	facts = append(b.setGPUMemoryLimit(nodes, b.Calibration.limits), b.setPeerLimit(replies)...)
 	if len(b.ranksPerMachine(nodes)) == len(nodes) { // no two nodes share a machine
-		facts = append(facts, b.setWireLimit(nodes, replies)...)
+		if own := b.setWireLimit(nodes, replies); b.verbs != nil || !b.req.onlyBarriers() { // or it would read as NCCL's rate
+			facts = append(facts, own...)
+		}
 		facts = append(facts, b.setNCCLWireLimit(nodes)...)
 	}
 	return facts, nil

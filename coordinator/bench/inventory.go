@@ -34,3 +34,16 @@ func (b *Bench) takeHostNames() map[string]string {
 	namesOf := func(n launch.Node) nodename.Node { return nodename.Node{Name: n.Host, HostName: n.HostName} }
 	return nodename.HostNames(sliceutil.Map(b.Nodes, namesOf))
 }
+
+// ProcessesOn returns a finding for each GPU of a node's ranks that was in use when the launch began.
+func (b *Bench) ProcessesOn(node int) []record.Finding {
+	if !b.gpu {
+		return nil
+	}
+	found := b.opened[node].GPUs.Processes
+	found = found[:min(len(found), b.Nodes[node].Ranks)]
+	for i := range found {
+		found[i].Node = b.Nodes[node].Host
+	}
+	return found
+}

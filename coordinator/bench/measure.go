@@ -22,6 +22,7 @@ func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 	defer func() {
 		res.Ended, res.Inventory, res.HostNames = time.Now().UTC(), b.takeInventory(), b.takeHostNames()
 		res.ResumedOn, b.ResumedOn = b.ResumedOn, ""
+		res.GPUProcesses, b.GPUProcesses = b.GPUProcesses, nil
 		if note := res.ResumeNote(); note != "" {
 			res.Notes = append(slices.Clip(res.Notes), note)
 		}

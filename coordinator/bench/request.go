@@ -51,6 +51,7 @@ type Request struct {
 	Average            string            // -a: a value of Result.Average
 	TimesEach          bool              // -I, -J: time each iteration, even if only their mean is shown
 	EmptyRows          bool              // measure the sizes that nccl-tests rounds down to 0 as it does, and skip none
+	AsProgram          bool              // --as: it runs wherever nccl-tests runs, so the barriers need no RDMA
 	CPUTime            bool              // -C: also measure the time to queue a collective
 	Rotate             bool              // rotate through a larger region, so that buffers do not stay in the caches
 	Huge               bool              // request transparent huge pages

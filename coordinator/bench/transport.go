@@ -21,6 +21,9 @@ func (b *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 	if len(nodes) < 2 && !b.req.env().SHMDisable {
 		return nil
 	}
+	if i := slices.IndexFunc(nodes, func(n launch.OpenReply) bool { return n.RDMA.Unopened }); i >= 0 {
+		return []string{barriersLine(textfmt.Clean(nodes[i].RDMA.None, 400))}
+	}
 	why, here := "", false
 	for i, n := range nodes {
 		here = here || n.RDMA.Here
@@ -40,7 +43,7 @@ func (b *Bench) chooseTransport(nodes []launch.OpenReply) (facts []string) {
 		if here {
 			b.barriersOverTCP(why)
 		}
-		return []string{"link between nodes: tcp (" + why + "); it carries only barriers, and NCCL selects its own network"}
+		return []string{barriersLine(why)}
 	}
 	if why != "" {
 		b.avoidStagedPairs()

@@ -28,6 +28,7 @@ type Client struct {
 	Note        func(string)                           // optional; reports what slows a running launch, and what nodes ignore
 	Waiting     func(why error, timeout time.Duration) // optional; called once if workers are busy
 	Stacks      io.Writer                              // optional; receives the faulting stack of a runner that crashes
+	NCCLLog     io.Writer                              // optional; receives NCCL's log, at the levels that this process's environment names
 	Owned       io.Closer                              // optional; the workers, if they end with this client
 
 	reserved reservations
@@ -58,9 +59,14 @@ func (c *Client) Start(ctx context.Context, members []cluster.Member, spec Spec)
 	}
 	spec.Given = append(settings.NamesSetIn(os.Environ()), spec.Given...)
 	spec.Command, spec.Coordinator, spec.Iface = c.Command, c.Self().ID, c.Iface
+	var log *logPrinter
+	if level, levels := os.Getenv(DebugLevelName), os.Getenv(DebugLevelsName); c.NCCLLog != nil && level+levels != "" {
+		spec.Log.Level, spec.Log.Levels = level, levels
+		log = &logPrinter{to: c.NCCLLog}
+	}
 	var s *Session
 	err := c.retryWhileBusy(ctx, func() (err error) {
-		s, err = start(ctx, c.Identity(), c.Self(), members, c.nextAttempt(spec), c.Note)
+		s, err = start(ctx, c.Identity(), c.Self(), members, c.nextAttempt(spec), c.Note, log)
 		return err
 	})
 	if err != nil {

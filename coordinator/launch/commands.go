@@ -36,6 +36,8 @@ type OpenBody struct {
 	MaxPorts int `json:"max_ports,omitempty"`
 	// OnlyBarriers says that no data goes over busbw's queue pairs, so that ports which do not open are not an error.
 	OnlyBarriers bool `json:"only_barriers,omitempty"`
+	// BarriersOverTCP, with OnlyBarriers, keeps the runner from opening any RDMA device.
+	BarriersOverTCP bool `json:"barriers_over_tcp,omitempty"`
 }
 
 // NearestGPU stands for the GPU that is nearest to the port of a link test.
@@ -361,6 +363,8 @@ type RDMA struct {
 	OnePort string `json:"one_port,omitempty"`
 	// Absent is true if None is not a fault: the node has no device with RC queue pairs, or NCCL_IB_DISABLE is set.
 	Absent bool `json:"absent,omitempty"`
+	// Unopened is true if busbw leaves the devices to NCCL on purpose. None says why, and Rails has only names and rates.
+	Unopened bool `json:"unopened,omitempty"`
 	// DataDirect is true if a port in use has a data-direct interface.
 	DataDirect bool `json:"data_direct,omitempty"`
 	// Inactive describes the ports that are not active.
@@ -521,6 +525,8 @@ type GPUs struct {
 	Islands  []int    `json:"islands,omitempty"`
 	Notes    []string `json:"notes,omitempty"`     // why some ranks have no peer access
 	AllPeers bool     `json:"all_peers,omitempty"` // the driver offers it between all, whatever the settings
+	// Processes warns of each GPU of Own that has compute processes. The ranks have no context yet.
+	Processes []record.Finding `json:"processes,omitempty"`
 
 	Remedy     string `json:"remedy,omitempty"`       // for None
 	OutOfReach bool   `json:"out_of_reach,omitempty"` // with None: the machine does have GPUs

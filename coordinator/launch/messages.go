@@ -26,7 +26,8 @@ type Spec struct {
 	// Coordinator is the member ID of the job's owner, which may have reserved the node.
 	Coordinator string `json:"coordinator,omitempty"`
 	// Diagnose makes the worker keep the runner's log for Session.Log, with NCCL's lines and the stacks of a hang.
-	Diagnose bool `json:"diagnose,omitempty"`
+	Diagnose bool    `json:"diagnose,omitempty"`
+	Log      NCCLLog `json:"log,omitzero"`
 	// Twins gives the second half of each node's ranks the GPUs and ports of the first half, so that each device can be
 	// tried alone. With NCCL_SHM_DISABLE, even twins have no peer access: a port then sends to itself.
 	Twins bool `json:"twins,omitempty"`
@@ -108,6 +109,7 @@ type Event struct {
 	Progress    *Progress       `json:"progress,omitempty"`
 	Retransmits []Retransmits   `json:"resent,omitempty"` // in a heartbeat every few seconds
 	Child       int             `json:"child,omitempty"`  // in a heartbeat: the ID of a process that the runner has started
+	Lines       string          `json:"lines,omitempty"`  // of EventLog
 }
 
 // Kinds of events. The last two come from the node's agent.
@@ -115,6 +117,7 @@ const (
 	EventOK        = "ok"        // reply to a command
 	EventFailed    = "failed"    // a rank failed
 	EventHeartbeat = "heartbeat" // carries Progress, if there is any
+	EventLog       = "log"       // carries lines of NCCL's log; see NCCLLog
 	EventAlive     = "alive"     // the agent and its runner are alive
 	EventLost      = "lost"      // the runner has exited or is stopped
 )

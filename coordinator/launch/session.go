@@ -35,6 +35,7 @@ type Session struct {
 	losses    []Loss       // those of the Job; set when the loop ends
 	note      func(string) // optional; shows a warning to the user
 	stacks    io.Writer    // optional; receives the stack of a crash that ends a command
+	log       *logPrinter  // nil unless NCCL's log is printed
 
 	resultsMu     sync.Mutex      // guards the next two fields
 	servesMetrics []bool          // per node
@@ -47,6 +48,7 @@ type Session struct {
 	ctx      context.Context // for all requests; canceled by Close
 	cancel   context.CancelFunc
 	work     sync.WaitGroup
+	streams  sync.WaitGroup // of the events
 	once     sync.Once
 }
 
@@ -203,9 +205,11 @@ func (s *Session) submit(ctx context.Context, a *request) error {
 }
 
 // start starts a runner on every node of the spec and opens its event stream.
-func start(ctx context.Context, id *cluster.Identity, self cluster.Member, members []cluster.Member, spec Spec, note func(string)) (*Session, error) {
+func start(
+	ctx context.Context, id *cluster.Identity, self cluster.Member, members []cluster.Member, spec Spec, note func(string), log *logPrinter,
+) (*Session, error) {
 	s := &Session{
-		id: JobID(spec), nodes: slices.Clone(spec.Nodes), began: time.Now(), note: note,
+		id: JobID(spec), nodes: slices.Clone(spec.Nodes), began: time.Now(), note: note, log: log,
 		members: members, started: make([]bool, len(members)),
 		events: make(chan Event, 4*len(members)), requests: make(chan *request),
 	}
@@ -230,7 +234,7 @@ func start(ctx context.Context, id *cluster.Identity, self cluster.Member, membe
 		// Ping right away: hundreds of workers on one machine take longer to start than a worker waits for its
 		// owner.
 		if errs[i] = err; err == nil {
-			s.work.Go(func() { s.readEvents(i) })
+			s.streams.Go(func() { s.readEvents(i) })
 			s.work.Go(func() { s.ping(i, PingInterval*time.Duration(spec.loadFactor()), spec.OwnerTimeout()) })
 		}
 		return err
@@ -289,6 +293,10 @@ func withChosenAddrs(members []cluster.Member, a []Accepted) []cluster.Member {
 // readEvents forwards a node's events to the loop, and reports the node as lost when the stream ends.
 func (s *Session) readEvents(i int) {
 	err := s.remotes[i].events(s.ctx, s.id, func(e Event) {
+		if e.Kind == EventLog {
+			s.log.add(e.Lines)
+			return
+		}
 		e.Node = i // not trusted
 		s.deliver(e)
 	})
@@ -392,13 +400,28 @@ func (s *Session) stop(ctx context.Context, i, _ int) error {
 func (s *Session) Close() error {
 	s.once.Do(func() {
 		_ = s.forEachNode(context.Background(), stopTimeout, s.stop)
-		s.cancel()
+		s.endStreams()
 		s.work.Wait()
 		for _, r := range s.remotes {
 			r.close()
 		}
 	})
 	return nil
+}
+
+// lastLinesTimeout is how long a node may take to send the rest of NCCL's log after its runner has exited.
+const lastLinesTimeout = time.Second
+
+// endStreams cancels all requests, and waits until the log is printed.
+func (s *Session) endStreams() {
+	if s.log != nil {
+		late := time.AfterFunc(lastLinesTimeout, s.cancel)
+		s.streams.Wait()
+		late.Stop()
+		s.log.printing.Wait()
+	}
+	s.cancel()
+	s.streams.Wait()
 }
 
 // maxExportedResults is how many of a launch's latest results its workers get.

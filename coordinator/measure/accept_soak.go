@@ -25,6 +25,7 @@ import (
 // A fault that appears only when the hardware is hot shows as a slowdown or ends the launch. The soak compares a port
 // only with its own rounds, so it ends with the pair stage, which has limits.
 func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]cluster.Member, error) {
+	a.isEndless = true
 	began, good := time.Now(), a.notFailed(members)
 	req, path := new(*a.req), nativeInHost
 	req.Memory = cmp.Or(a.opts.Memory, bench.MemoryAuto) // with one GPU per rank, this exercises NVLink too

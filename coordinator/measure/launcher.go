@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/conclusion"
 	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -31,10 +32,12 @@ type launcher struct {
 	losses         []record.Result   // incidents of packet loss
 	printed        *launch.Failure   // the last one that progress lines have quoted
 	yields         bool              // launches yield to any other command
+	isEndless      bool              // it repeats its tests for hours or days
 	interfaceNotes []string          // printed so far; see bench.NCCLInterfaceNotes
 	warnedOfRivals bool
-	header         []string    // header lines of the last launch
-	hostChange     *hostChange // nil unless Setup.NewHostName is set
+	gpuProcesses   map[string][]record.Finding // by host, at its first launch
+	header         []string                    // header lines of the last launch
+	hostChange     *hostChange                 // nil unless Setup.NewHostName is set
 
 	deadline time.Time // of pairs and accept: no measurement starts after it
 	isStrict bool      // failed launches and confirmations do not move the deadline
@@ -102,6 +105,9 @@ func (l *launcher) launchOnce(
 		return err
 	}
 	l.warnOfRivals(b)
+	if req.Verb == record.RunVerb || req.Verb == record.SweepVerb { // the other commands have the checks, or wait for idle nodes
+		l.noteGPUProcesses(b)
+	}
 	l.noteInterface(b)
 	err = do(ctx, b)
 	l.noteInterface(b)
@@ -117,6 +123,25 @@ func (l *launcher) warnOfRivals(b *bench.Bench) {
 	for _, text := range b.RivalWarnings() {
 		fmt.Fprintln(l.Errs, "busbw: warning:", text)
 		l.warnedOfRivals = true
+	}
+}
+
+// noteGPUProcesses has a launch store the other processes on its GPUs, and warns of new ones. Only the first launch on a node
+// counts, because the driver may still list the ranks of one that was killed.
+func (l *launcher) noteGPUProcesses(b *bench.Bench) {
+	if l.gpuProcesses == nil {
+		l.gpuProcesses = map[string][]record.Finding{}
+	}
+	var fresh []record.Finding
+	for i, n := range b.Nodes {
+		if _, isKnown := l.gpuProcesses[n.Host]; !isKnown {
+			l.gpuProcesses[n.Host] = b.ProcessesOn(i)
+			fresh = append(fresh, l.gpuProcesses[n.Host]...)
+		}
+		b.GPUProcesses = append(b.GPUProcesses, l.gpuProcesses[n.Host]...)
+	}
+	if len(fresh) > 0 {
+		fmt.Fprintln(l.Errs, "busbw: warning:", conclusion.GPUProcesses(fresh))
 	}
 }
 
@@ -140,7 +165,7 @@ func (l *launcher) start(
 		}
 	}
 	spec := launch.Spec{Run: l.runID, Launch: l.nextLaunch, Nodes: nodes, Settings: req.Settings,
-		Given: req.Given, NCCL: req.NCCL, Tuner: req.Tuner, Preemptible: l.yields}
+		Given: req.Given, NCCL: req.NCCL, Tuner: req.Tuner, Preemptible: l.yields, Log: launch.NCCLLog{IsBounded: l.isEndless}}
 	l.nextLaunch++
 	session, err := l.Launch(ctx, members, spec)
 	for try := 0; try < 2 && launch.IsTransient(err); try++ {

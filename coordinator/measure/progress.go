@@ -18,6 +18,7 @@ import (
 type progress struct {
 	errs             io.Writer
 	live             func(record.Result) // prints a result; nil: only failures are printed
+	table            Table               // may be nil
 	bar              *terminal.Bar
 	launch, launches int
 	done, cases      int       // in this launch
@@ -75,12 +76,21 @@ func (s *progress) start(nodes []launch.Node, facts []string, launch, cases int)
 // row reports a finished case. Validation failures and errors are printed at once, in any format.
 func (s *progress) row(r record.Result) {
 	s.bar.Clear()
-	if s.live != nil {
-		s.live(r)
-	} else if trouble := conclusion.Trouble(&r); trouble != "" {
+	s.print(r)
+	if trouble := conclusion.Trouble(&r); trouble != "" && s.live == nil {
 		terminal.Notice(s.errs, trouble)
 	}
 	s.advance()
+}
+
+// print passes a result to the outputs that show each at once.
+func (s *progress) print(r record.Result) {
+	if s.live != nil {
+		s.live(r)
+	}
+	if s.table != nil {
+		s.table.Add(r)
+	}
 }
 
 // advance counts a case as done.
@@ -91,7 +101,7 @@ func (s *progress) advance() {
 		return
 	}
 	// Live rows already show the progress.
-	if s.live == nil && time.Since(s.lastLine) > 10*time.Second {
+	if s.live == nil && s.table == nil && time.Since(s.lastLine) > 10*time.Second {
 		s.lastLine = time.Now()
 		fmt.Fprintf(s.errs, "%slaunch %d: %d of %s measured\n", s.count, s.launch+1, s.done, textfmt.Count(s.cases, "case"))
 	}

@@ -44,7 +44,7 @@ const Forever = 100 * 365 * 24 * time.Hour
 func (l *launcher) repeat(ctx context.Context, w workload, length time.Duration, file *resultFile, show *progress) (Outcome, error) {
 	r := &repeater{recorder: recorder{launcher: l, driftMonitor: newDriftMonitor(l.Errs), verb: record.RunVerb, file: file}, workload: w,
 		progress: show, deadline: time.Now().Add(length), forever: length == Forever}
-	r.log = newRoundLog(file.stored)
+	r.log, l.isEndless = newRoundLog(file.stored), true
 	for _, k := range file.stored {
 		r.nextLaunch = max(r.nextLaunch, k.Launch+1)
 	}
@@ -206,8 +206,8 @@ func (r *repeater) runRound(ctx context.Context, b *bench.Bench, cases []bench.C
 			if n == 0 {
 				r.progress.row(res)
 			} else {
-				if r.forever && r.progress.live != nil {
-					r.progress.live(res)
+				if r.forever {
+					r.progress.print(res)
 				}
 				res.RankP50 = nil // too large for thousands of ranks and rounds
 			}

@@ -36,6 +36,13 @@ type RunOptions struct {
 	Repeat         time.Duration       // repeat for this long; 0: measure once
 	Output, Resume string              // results file to create, or to resume
 	Row            func(record.Result) // called with each result; nil: only failures are printed
+	Table          Table               // may be nil
+}
+
+// A Table prints the rows of a run while it is measured. A soak with an end has only its summary.
+type Table interface {
+	Plan(planned []record.Result, launches int) // the results of one launch; 0 launches: rounds without end
+	Add(record.Result)
 }
 
 // Outcome is the result of Run or Link.
@@ -89,6 +96,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 			return err
 		}
 		show := &progress{errs: s.Errs, live: o.Row, launches: o.Launches}
+		show.table = o.beginTable(loads, file.stored)
 		defer func() { show.bar.Clear() }()
 		if o.Repeat > 0 {
 			l.restoreCalibration(file.stored)
@@ -106,6 +114,28 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	out.Obstacle = o.Obstacle
 	out.Results, out.Stored, out.Incidents = file.withNetwork(out.Results), file.StoredFile, file.incidents
 	return out, err
+}
+
+// beginTable gives the table the plan, and the results that are not measured again. It returns nil if there is no table to fill.
+func (o RunOptions) beginTable(loads []workload, stored []record.Result) Table {
+	if o.Table == nil || o.Repeat > 0 && o.Repeat != Forever {
+		return nil
+	}
+	var planned []record.Result
+	for _, w := range loads {
+		planned = append(planned, w.req.Preview(w.nodes, false)...)
+	}
+	if o.Repeat == Forever {
+		o.Table.Plan(planned, 0)
+		return o.Table
+	}
+	o.Table.Plan(planned, o.Launches)
+	for _, r := range stored {
+		if r.Error == "" {
+			o.Table.Add(r)
+		}
+	}
+	return o.Table
 }
 
 // workload is a request expanded into cases for a set of nodes.

@@ -53,7 +53,7 @@ func Watch(ctx context.Context, s Setup, o WatchOptions) (log *drift.Log, err er
 		turns: drift.NewTurns(), lastState: map[string]*launch.NodeState{}, failingHosts: map[string]bool{}, roster: roster{},
 	}
 	err = s.withCluster(ctx, NewID(), func(l *launcher) error {
-		w.launcher, l.yields = l, true
+		w.launcher, l.yields, l.isEndless = l, true, true
 		w.continueHistory()
 		defer func() { log = w.log.Log }()
 		return w.loop(ctx)

@@ -400,7 +400,7 @@ func (m *Matrix) checkName(name string) error {
 }
 
 // Reserved lists the variables that busbw sets itself, to read the effective settings from NCCL's log.
-var Reserved = []string{"NCCL_DEBUG", "NCCL_DEBUG_FILE", "NCCL_DEBUG_SUBSYS", "NCCL_CONF_FILE"}
+var Reserved = []string{"NCCL_DEBUG", "NCCL_DEBUG_FILE", "NCCL_DEBUG_LEVELS", "NCCL_DEBUG_SUBSYS", "NCCL_CONF_FILE"}
 
 var variableSyntax = lazyregexp.New(`^[A-Z]+_[A-Z0-9_]{1,80}$`)
 

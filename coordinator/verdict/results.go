@@ -18,6 +18,7 @@ func ofResults(results []record.Result, ends imports.Ends, limits Limits) conclu
 	limits.conclude(&c)
 	addNCCL(&c, results, ends)
 	noteNativeEngine(&c, results)
+	c.AddNote(conclusion.GPUProcessesIn(results))
 	return c
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -41,6 +42,7 @@ type Tuning struct {
 	withoutBaseline []Row // the cases in which the baseline has no valid result
 	carriers        []carrierChange
 	resumeNote      string // see record.Result.ResumeNote
+	gpuProcesses    string // see conclusion.GPUProcesses
 	channelsWarning string // one of Warnings, for JSON only: other formats have the line "cost"
 }
 
@@ -144,6 +146,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 		t.inspectSetting(i, rows, cases, order)
 		s, why := &t.Settings[i], firstError(trials[i].Results)
 		s.failed, s.cause = why != "", record.FirstErrorCause(trials[i].Results)
+		t.gpuProcesses = cmp.Or(t.gpuProcesses, conclusion.GPUProcessesIn(trials[i].Results))
 		for k := range trials[i].Results {
 			t.resumeNote = cmp.Or(t.resumeNote, trials[i].Results[k].ResumeNote())
 		}

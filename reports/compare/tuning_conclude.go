@@ -51,7 +51,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 		}
 		findings = append(findings, text+": the variable "+unsafeText)
 	}
-	c.Behind = joinClauses(t.stallsText(), strings.Join(findings, "; "))
+	c.Behind = joinClauses(t.gpuProcesses, joinClauses(t.stallsText(), strings.Join(findings, "; ")))
 	switch {
 	case t.Cures != nil:
 		t.concludeCure(&c)

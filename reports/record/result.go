@@ -110,24 +110,25 @@ type Result struct {
 	Readings []Reading    `json:"readings,omitempty"` // sensors and counters of the nodes, in a repeated measurement
 	Thinned  int          `json:"thinned,omitempty"`  // number of iterations, if Seconds has only evenly spaced quantiles
 
-	Stated     *Stated           `json:"stated,omitempty"`    // the values printed in an imported log
-	Config     map[string]string `json:"config,omitempty"`    // settings in effect, by NCCL's or busbw's name
-	Effective  map[string]string `json:"effective,omitempty"` // their effects, as the ranks report them; see docs/reference/record.md
-	Defaults   NodeSettings      `json:"defaults,omitempty"`  // the variables that nodes set, not the job
-	Gaps       Gaps              `json:"gaps,omitempty"`      // what the result does not cover
-	Notes      []string          `json:"notes,omitempty"`
-	Hosts      []string          `json:"hosts,omitempty"`        // by node
-	RankNodes  []int             `json:"rank_nodes,omitempty"`   // training job: the index in Hosts of each rank's node
-	OneMachine bool              `json:"one_machine,omitempty"`  // all nodes share a network namespace, so no NIC or cable is involved
-	Behind     *Straggler        `json:"behind,omitempty"`       // absent if the run did not probe pairs
-	Inventory  Inventory         `json:"inventory,omitempty"`    // only in the first record of a launch
-	Network    Network           `json:"network,omitzero"`       // of most nodes; only in an acceptance, or with a profile
-	NICSlots   []NICSlot         `json:"nic_slots,omitempty"`    // beside Network, if the NICs of a node are in unequal slots
-	Minimum    float64           `json:"min_gb_per_s,omitempty"` // --min of the run
-	PairLimits *PairLimits       `json:"pair_limits,omitempty"`  // only in the first record of a pair test
-	Incident   *Incident         `json:"incident,omitempty"`     // present if the record is not a measurement
-	Source     string            `json:"source"`                 // "busbw VERSION"
-	Error      string            `json:"error,omitempty"`        // why this size has no result
+	Stated       *Stated           `json:"stated,omitempty"`    // the values printed in an imported log
+	Config       map[string]string `json:"config,omitempty"`    // settings in effect, by NCCL's or busbw's name
+	Effective    map[string]string `json:"effective,omitempty"` // their effects, as the ranks report them; see docs/reference/record.md
+	Defaults     NodeSettings      `json:"defaults,omitempty"`  // the variables that nodes set, not the job
+	Gaps         Gaps              `json:"gaps,omitempty"`      // what the result does not cover
+	Notes        []string          `json:"notes,omitempty"`
+	Hosts        []string          `json:"hosts,omitempty"`         // by node
+	RankNodes    []int             `json:"rank_nodes,omitempty"`    // training job: the index in Hosts of each rank's node
+	OneMachine   bool              `json:"one_machine,omitempty"`   // all nodes share a network namespace, so no NIC or cable is involved
+	Behind       *Straggler        `json:"behind,omitempty"`        // absent if the run did not probe pairs
+	GPUProcesses []Finding         `json:"gpu_processes,omitempty"` // on the ranks' GPUs; only in the first record of a launch
+	Inventory    Inventory         `json:"inventory,omitempty"`     // only in the first record of a launch
+	Network      Network           `json:"network,omitzero"`        // of most nodes; only in an acceptance, or with a profile
+	NICSlots     []NICSlot         `json:"nic_slots,omitempty"`     // beside Network, if the NICs of a node are in unequal slots
+	Minimum      float64           `json:"min_gb_per_s,omitempty"`  // --min of the run
+	PairLimits   *PairLimits       `json:"pair_limits,omitempty"`   // only in the first record of a pair test
+	Incident     *Incident         `json:"incident,omitempty"`      // present if the record is not a measurement
+	Source       string            `json:"source"`                  // "busbw VERSION"
+	Error        string            `json:"error,omitempty"`         // why this size has no result
 
 	// HostNames holds the nodes' own host names, by their names in Hosts, where those differ. A launch stores them once.
 	HostNames map[string]string `json:"host_names,omitempty"`

@@ -108,12 +108,13 @@ func (t NCCLTest) sizes() (sizes []int64) {
 	return slices.Compact(sizes)
 }
 
-// timedRows returns the rows in the order of nccl-tests: by type, reduction and root, then by cycle, then by size.
-func (t NCCLTest) timedRows() (rows []placementPair) {
-	seriesOf := func(m *record.Measurement) [3]string {
-		redop, root := redopAndRoot(m)
-		return [3]string{m.Dtype, redop, root}
-	}
+// timedRows returns the rows that have a time.
+func (t NCCLTest) timedRows() []placementPair {
+	return slices.DeleteFunc(t.rows(), func(h placementPair) bool { return !h.timed() })
+}
+
+// rows returns the rows in the order of nccl-tests: by type, reduction and root, then by cycle, then by size.
+func (t NCCLTest) rows() (rows []placementPair) {
 	sameCycle := func(a, b *record.Measurement) bool { return !t.options.EachCycle || a.Launch == b.Launch }
 	for _, series := range sliceutil.GroupBy(t.measurements, seriesOf) {
 		if t.options.EachCycle {
@@ -123,7 +124,13 @@ func (t NCCLTest) timedRows() (rows []placementPair) {
 			rows = append(rows, pairPlacements(cycle)...)
 		}
 	}
-	return slices.DeleteFunc(rows, func(h placementPair) bool { return !h.timed() })
+	return rows
+}
+
+// seriesOf is equal for the rows that nccl-tests prints in one pass through the sizes.
+func seriesOf(m *record.Measurement) [3]string {
+	redop, root := redopAndRoot(m)
+	return [3]string{m.Dtype, redop, root}
 }
 
 // totals returns the wrong elements and the mean busbw, or nil if there is none. nccl-tests prints the arithmetic mean

@@ -23,15 +23,11 @@ import (
 // get the numbers that nccl-tests prints for them; with wrong data, the footer has FAILED.
 //
 // minBytes and maxBytes are the sizes that were measured, so in an unfinished run maxBytes is the largest size reached.
+// An NCCLTable prints those that were planned.
 
 // WriteNCCLTests writes the format "nccl": one block of text for each test.
 func WriteNCCLTests(w io.Writer, results []record.Result, o NCCLTestsOptions) error {
-	var b bytes.Buffer
-	for _, t := range NCCLTests(results, o) {
-		t.writeText(&b)
-	}
-	_, err := w.Write(b.Bytes())
-	return err
+	return NewNCCLTable(w, o).Finish(results)
 }
 
 func writeNCCLTests(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
@@ -39,7 +35,13 @@ func writeNCCLTests(b *bytes.Buffer, results []record.Result, _ terminal.Termina
 }
 
 func (t NCCLTest) writeText(b *bytes.Buffer) {
-	m, sizes := t.typical(), t.sizes()
+	t.writeHeader(b, t.sizes())
+	t.writeRows(b, t.timedRows())
+	t.writeFooter(b)
+}
+
+func (t NCCLTest) writeHeader(b *bytes.Buffer, sizes []int64) {
+	m := t.typical()
 	fmt.Fprintf(b, "# Collective test starting: %s\n", t.title())
 	threads, gpus := threadsAndGPUs(m)
 	fmt.Fprintf(b, "# nThread %d nGpus %d minBytes %d maxBytes %d step: %s "+
@@ -51,7 +53,9 @@ func (t NCCLTest) writeText(b *bytes.Buffer) {
 	fmt.Fprint(b, "#\n# Using devices\n")
 	writeDevices(b, m)
 	t.writeColumnHeadings(b)
-	rows := t.timedRows()
+}
+
+func (t NCCLTest) writeRows(b *bytes.Buffer, rows []placementPair) {
 	for _, h := range rows {
 		m := h.either()
 		redop, root := redopAndRoot(m)
@@ -62,7 +66,10 @@ func (t NCCLTest) writeText(b *bytes.Buffer) {
 		}
 		b.WriteByte('\n')
 	}
-	if len(rows) > 0 {
+}
+
+func (t NCCLTest) writeFooter(b *bytes.Buffer) {
+	if rows := t.timedRows(); len(rows) > 0 {
 		last := rows[len(rows)-1].either()
 		if g, ok := last.SlowestGroup(); ok {
 			fmt.Fprintf(b, "# split %s: slowest at %s: %s\n", last.SplitRule(), bytesText(&last.Result), last.GroupName(g))

@@ -107,6 +107,9 @@ func memorySize(r *record.Result) int {
 	for _, d := range r.Devices {
 		n += int(unsafe.Sizeof(d)) + len(d.Name) + len(d.PCI)
 	}
+	for _, f := range r.GPUProcesses {
+		n += int(unsafe.Sizeof(f)) + len(f.Node) + len(f.Subject) + len(f.Got) + len(f.Want) + len(f.Remedy)
+	}
 	for _, f := range r.PortFaults {
 		n += int(unsafe.Sizeof(f)) + len(f.Error)
 	}

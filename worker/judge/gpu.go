@@ -192,19 +192,24 @@ func GPUClocks(gpus []record.GPU, from Origin, node string) []record.Finding {
 			}
 			out = append(out, p)
 		}
-		p := gpuFinding(findingid.GPUProcesses, node, g)
-		p.Got = "no other processes"
-		if g.ProcessIDs == nil {
-			p.Verdict, p.Got = record.NA, "processes are not reported"
-		}
-		if len(g.ProcessIDs) > 0 {
-			p.Evidence = []record.Evidence{from.evidence("compute processes", firstPIDs(g.ProcessIDs))}
-			p.Verdict, p.Got, p.Want = record.Warn, fmt.Sprintf("in use by processes %v", firstPIDs(g.ProcessIDs)), "no other processes"
-			p.Remedy = "stop these processes or wait for them; they distort measurements"
-		}
-		out = append(out, p)
+		out = append(out, GPUProcesses(g, from, node))
 	}
 	return out
+}
+
+// GPUProcesses warns of the compute processes on a GPU.
+func GPUProcesses(g record.GPU, from Origin, node string) record.Finding {
+	p := gpuFinding(findingid.GPUProcesses, node, g)
+	p.Got = "no other processes"
+	if g.ProcessIDs == nil {
+		p.Verdict, p.Got = record.NA, "processes are not reported"
+	}
+	if len(g.ProcessIDs) > 0 {
+		p.Evidence = []record.Evidence{from.evidence("compute processes", firstPIDs(g.ProcessIDs))}
+		p.Verdict, p.Got, p.Want = record.Warn, fmt.Sprintf("in use by processes %v", firstPIDs(g.ProcessIDs)), "no other processes"
+		p.Remedy = "stop these processes or wait for them; they distort measurements"
+	}
+	return p
 }
 
 // SavedGPUClocks is GPUClocks for a single reading, which does not show whether a bare slowdown lasts.

@@ -28,6 +28,7 @@ const childVariable = "BUSBW_LOCAL_RANK"
 const (
 	barrierFD = 3 + iota
 	nodeLogFD // NCCL's log of the whole node
+	ownLogFD  // NCCL's log of this process, which the runner can read even after a crash
 )
 
 // Commands that only children get.
@@ -59,7 +60,7 @@ func (r *runner) holds(rank int) bool { return rank >= r.first && rank < r.first
 
 // handleAsChild is handle in a child.
 func (r *runner) handleAsChild(ctx context.Context, c launch.Command) (any, error) {
-	defer func() { r.nccl.log.copy.update(r.nccl.log.file) }()
+	defer func() { r.nccl.log.toNode.update() }()
 	k := r.ranks[0]
 	switch c.Kind {
 	case kindAssign:
@@ -88,14 +89,13 @@ func (r *runner) assign(b assignment) (_ any, err error) {
 		comm.Close()
 	}
 	unix.CloseOnExec(nodeLogFD)
+	unix.CloseOnExec(ownLogFD)
 	page, k := os.NewFile(barrierFD, "barriers"), r.ranks[0]
 	defer page.Close()
 	if k.parent, err = mapBarrier(page, r.abort); err != nil {
 		return nil, err
 	}
-	if err := r.nccl.log.openAsPartOf(os.NewFile(nodeLogFD, "NCCL's log")); err != nil {
-		return nil, err
-	}
+	r.nccl.log.openAsPartOf(os.NewFile(nodeLogFD, "NCCL's log of the node"), os.NewFile(ownLogFD, "NCCL's log"))
 	driver, all, err := gpu.OpenAndList()
 	if err != nil {
 		return nil, fmt.Errorf("rank %d: %w", k.global, err)
@@ -111,14 +111,10 @@ func (r *runner) assign(b assignment) (_ any, err error) {
 	return nil, nil
 }
 
-// openAsPartOf opens a child's log, whose lines go on to that of its node. The runner writes the user's NCCL_DEBUG_FILE.
-func (l *ncclLog) openAsPartOf(node *os.File) error {
-	if os.Getenv(debugFileName) != "" {
-		os.Setenv(debugFileName, os.DevNull)
-	}
-	err := l.open()
-	l.copy = &logCopy{file: node}
-	return err
+// openAsPartOf opens a child's log, whose lines go on to that of its node. The runner has set the levels, and serves the user.
+func (l *ncclLog) openAsPartOf(node, own *os.File) {
+	l.file, l.path, l.toNode = own, pathOfFD(own), &logCopy{from: own, to: writeTo(node)}
+	os.Setenv(debugFileName, l.path)
 }
 
 // freeBuffers frees the buffers of this process's ranks.

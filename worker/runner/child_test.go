@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
@@ -38,22 +37,18 @@ func TestPollingNeedsTwoCPUsPerRank(t *testing.T) {
 	expectPrinted(t, "one rank more", "0s", r.spinFor(time.Second))
 }
 
-// After each command, a child's lines are in its node's log. It leaves the user's file to the runner.
+// After each command, a child's lines are in its node's log.
 func TestChildPassesOnItsLog(t *testing.T) {
-	users := filepath.Join(t.TempDir(), "nccl.log")
-	for file, subsystems := range map[string]string{"": "INIT,ENV,NET,TUNING", users: "INIT,ENV,NET,TUNING,GRAPH"} {
-		setNCCLLogEnv(t, "INFO", "GRAPH", file)
-		var whole ncclLog
-		memoryNCCLLog(t, &whole)
-		r := emptyNode(t, 0, 1)
-		r.isChild = true
-		must(t, r.nccl.log.openAsPartOf(whole.file))
-		must(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
-		dispatchedReply(t, r, kindFree, nil)
-		_, err := os.Stat(users)
-		expectPrinted(t, "file "+file, "5 true "+subsystems, whole.size(), errors.Is(err, os.ErrNotExist), os.Getenv(debugSubsysName))
-		r.nccl.log.close()
-	}
+	setNCCLLogEnv(t, "", "", "")
+	var whole, own ncclLog
+	memoryNCCLLog(t, &whole)
+	memoryNCCLLog(t, &own)
+	r := emptyNode(t, 0, 1)
+	r.isChild = true
+	r.nccl.log.openAsPartOf(whole.file, own.file)
+	must(t, os.WriteFile(os.Getenv(debugFileName), []byte("line\n"), 0o600))
+	dispatchedReply(t, r, kindFree, nil)
+	expectPrinted(t, "bytes", "5", whole.size())
 }
 
 func TestChildEndsTheBarriersOfABatch(t *testing.T) {
@@ -72,13 +67,14 @@ func TestChildEndsTheBarriersOfABatch(t *testing.T) {
 func TestChildTakesItsAssignment(t *testing.T) {
 	skipFakesWithoutCgo(t)
 	setNCCLLogEnv(t, "", "", "")
-	var whole ncclLog
+	var whole, own ncclLog
 	memoryNCCLLog(t, &whole)
+	memoryNCCLLog(t, &own)
 	page, err := memoryFile("barriers")
 	must(t, err)
 	defer page.Close()
 	cmd := exec.Command(os.Args[0])
-	cmd.ExtraFiles = []*os.File{page, whole.file}
+	cmd.ExtraFiles = []*os.File{page, whole.file, own.file}
 	if !gputest.OnFakeBy(t, cmd, "../gpu", "FAKECUDA_DEVICES=3") {
 		expectPrinted(t, "the child's line is in its node's log", "5", whole.size())
 		return

@@ -41,6 +41,7 @@ type child struct {
 	cmd     *exec.Cmd
 	stdin   io.WriteCloser
 	stderr  launch.Tail
+	log     *os.File // NCCL's
 	barrier *sharedBarrier
 	replies chan json.RawMessage
 	done    chan struct{} // closed when it has exited
@@ -60,8 +61,7 @@ func (r *runner) startChildren(b launch.ProcessesBody) (any, error) {
 	if r.gpus.own == nil || r.active != nil || r.children.Load() != nil {
 		return nil, errors.New("processes for the ranks start once, on GPUs, and before the first case")
 	}
-	env := os.Environ() // before the log changes it
-	if err := r.nccl.log.open(); err != nil {
+	if err := r.nccl.log.open(&r.spec, r.relayLog); err != nil {
 		return nil, err
 	}
 	log, err := os.OpenFile(r.nccl.log.path, os.O_WRONLY|os.O_APPEND, 0)
@@ -72,7 +72,7 @@ func (r *runner) startChildren(b launch.ProcessesBody) (any, error) {
 	cs := &children{spawner: launch.NewSpawner(), onlyNCCL: b.OnlyNCCL}
 	for _, k := range r.ranks {
 		var c *child
-		if c, err = r.startChild(k, cs.spawner, env, log); err != nil {
+		if c, err = r.startChild(k, cs.spawner, log); err != nil {
 			err = fmt.Errorf("rank %d: start its process: %w", k.global, err)
 			break
 		}
@@ -89,7 +89,7 @@ func (r *runner) startChildren(b launch.ProcessesBody) (any, error) {
 	return struct{}{}, err
 }
 
-func (r *runner) startChild(k *rank, spawner *launch.Spawner, env []string, log *os.File) (*child, error) {
+func (r *runner) startChild(k *rank, spawner *launch.Spawner, nodeLog *os.File) (*child, error) {
 	page, err := memoryFile("busbw-barriers")
 	if err != nil {
 		return nil, err
@@ -99,10 +99,14 @@ func (r *runner) startChild(k *rank, spawner *launch.Spawner, env []string, log 
 	if c.barrier, err = mapBarrier(page, r.abort); err != nil {
 		return nil, err
 	}
+	if c.log, _, err = newLogFile(); err != nil {
+		return nil, err
+	}
+	r.nccl.log.showUser(c.log)
 	c.cmd = &exec.Cmd{
 		Path: "/proc/self/exe", Args: os.Args, // this very build, even after an upgrade
-		Env:        append([]string{fmt.Sprint(childVariable, "=", k.global-r.first)}, env...),
-		ExtraFiles: []*os.File{page, log}, Stderr: io.MultiWriter(&c.stderr, os.Stderr), WaitDelay: time.Second,
+		Env:        append([]string{fmt.Sprint(childVariable, "=", k.global-r.first)}, os.Environ()...),
+		ExtraFiles: []*os.File{page, nodeLog, c.log}, Stderr: io.MultiWriter(&c.stderr, os.Stderr), WaitDelay: time.Second,
 	}
 	if c.stdin, err = c.cmd.StdinPipe(); err != nil {
 		return nil, err

@@ -53,16 +53,35 @@ func (r *runner) watchPorts() {
 	for _, k := range r.ranks {
 		byRank = append(byRank, k.queues.devices)
 		for _, d := range k.queues.devices {
-			rail := d.Rail
-			if !slices.ContainsFunc(r.mesh.ports, func(p watchedPort) bool { return p.rail.Equal(rail) }) {
-				r.mesh.ports = append(r.mesh.ports, watchedPort{rail: rail})
-				for _, g := range rail.Port.GIDs {
-					r.net.watch(g.Netdev)
-				}
-			}
+			r.watchCounters(d.Rail)
 		}
 	}
 	r.opened.set(byRank)
+}
+
+// watchCounters starts tracking the counters of ports, which needs no open device.
+func (r *runner) watchCounters(rails ...rdma.Rail) {
+	for _, rail := range rails {
+		if slices.ContainsFunc(r.ports, func(p watchedPort) bool { return p.rail.Equal(rail) }) {
+			continue
+		}
+		r.ports = append(r.ports, watchedPort{rail: rail})
+		for _, g := range rail.Port.GIDs {
+			r.net.watch(g.Netdev)
+		}
+	}
+}
+
+// readCounters reads the counters of a port. If the port is not open, the run does not need it, and they may be nil.
+func (r *runner) readCounters(rail rdma.Rail) (rdma.Counters, error) {
+	counters, err := rdma.ReadCounters(r.root, rail.HCA, rail.Port.Num)
+	switch {
+	case err == nil:
+		return counters, nil
+	case r.mesh == nil:
+		return nil, nil
+	}
+	return nil, fmt.Errorf("counters of %s: %w", rail, err)
 }
 
 // fatalEvent returns a port or device event that ends the run, or nil. It may be called while the ranks are
@@ -99,13 +118,9 @@ func (r *runner) takeWarnings() ([]string, error) {
 func (r *runner) snapshotCounters() (err error) {
 	r.gpuCounters.snapshot()
 	r.net.snapshot()
-	if r.mesh == nil {
-		return nil
-	}
-	for i := range r.mesh.ports {
-		p := &r.mesh.ports[i]
-		if p.before, err = rdma.ReadCounters(r.root, p.rail.HCA, p.rail.Port.Num); err != nil {
-			return fmt.Errorf("counters of %s: %w", p.rail, err)
+	for i := range r.ports {
+		if r.ports[i].before, err = r.readCounters(r.ports[i].rail); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -126,17 +141,14 @@ func (r *runner) reportCounters() (reply launch.PortsReply, err error) {
 		reply.Sockets.Narrowed = r.narrowedRate(reply.Sockets.Names)
 	}
 	reply.Warnings = r.congestion.takeWarnings()
-	if r.mesh == nil {
-		return reply, nil
-	}
 	events, err := r.takeWarnings()
 	if reply.Warnings = append(reply.Warnings, events...); err != nil {
 		return reply, err
 	}
-	for _, p := range r.mesh.ports {
-		after, err := rdma.ReadCounters(r.root, p.rail.HCA, p.rail.Port.Num)
+	for _, p := range r.ports {
+		after, err := r.readCounters(p.rail)
 		if err != nil {
-			return reply, fmt.Errorf("counters of %s: %w", p.rail, err)
+			return reply, err
 		}
 		for _, d := range p.before.Changed(after) {
 			reply.Moved = append(reply.Moved, launch.CounterChange{Device: p.rail.String(), Name: d.Name, Add: d.Add, Saturated: d.Saturated})

@@ -44,7 +44,8 @@
 //   - Connections: if a case needs more connections or larger receive buffers, every rank replaces its whole link,
 //     because a completion queue cannot grow on every device. The old connections are drained, and closed when all
 //     nodes have new ones.
-//   - Barriers of the NCCL engine use queue pairs only after a trial. If that fails, they use TCP.
+//   - Barriers of the NCCL engine use queue pairs only after a trial. If that fails, they use TCP. With --as, or if
+//     the settings keep NCCL off verbs, no device is opened: sysfs gives the ceiling and the counters.
 //   - Events of ports and devices are read twice a second. Errors of the device, a queue pair or a port in use end the
 //     run, and so does a new LID or the loss of the GID in use. P_Key changes and events of other ports are warnings.
 //

@@ -14,6 +14,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
+	"busbw/worker/judge"
 	"busbw/worker/node"
 	"busbw/worker/topo"
 )
@@ -73,8 +74,19 @@ func (r *runner) assignGPUs(d *gpu.Driver, all []gpu.Info, before int) launch.GP
 			r.ranks[i].place = p
 		}
 	}
+	reply.Processes = otherProcesses(r.readGPUs().all, at)
 	r.watchGPUs(at, len(slices.Compact(slices.Sorted(slices.Values(reply.Islands)))) == 1)
 	return reply
+}
+
+// otherProcesses returns a finding for each GPU at one of these PCI addresses that is in use.
+func otherProcesses(all []record.GPU, addresses []string) (found []record.Finding) {
+	for _, g := range all {
+		if len(g.ProcessIDs) > 0 && slices.Contains(addresses, g.PCI) {
+			found = append(found, judge.GPUProcesses(g, "GPU driver", ""))
+		}
+	}
+	return found
 }
 
 // offersAllPeers reports whether the driver offers peer access between all GPUs of the ranks.

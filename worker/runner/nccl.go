@@ -82,11 +82,8 @@ func (r *runner) loadNCCL() (err error) {
 	if r.nccl.library.Version != 0 {
 		return nil
 	}
-	if err := r.nccl.log.open(); err != nil {
+	if err := r.openOwnLog(); err != nil {
 		return err
-	}
-	if l := &r.nccl.log; r.spec.Diagnose && l.stopCopying == nil {
-		l.stopCopying = copyToStderr(l.file)
 	}
 	if r.spec.Tuner != "" {
 		if err := r.useTuner(); err != nil {
@@ -98,6 +95,19 @@ func (r *runner) loadNCCL() (err error) {
 	}
 	jobFiles := ncclenv.ConfFiles(r.spec.NCCL[ncclenv.ConfFileName], os.Getenv("HOME"))
 	r.nccl.notes, r.nccl.masked = takeOverConfFiles(r.spec.NCCL, jobFiles, unavoidableConfFiles(r.nccl.library.Version))
+	return nil
+}
+
+// openOwnLog opens the log of a process that runs NCCL itself, and begins its copies.
+func (r *runner) openOwnLog() error {
+	l := &r.nccl.log
+	if err := l.open(&r.spec, r.relayLog); err != nil || l.stopCopies != nil {
+		return err
+	}
+	l.showUser(l.file)
+	if r.spec.Diagnose {
+		l.stopCopies = append(l.stopCopies, (&logCopy{from: l.file, to: writeTo(os.Stderr)}).follow())
+	}
 	return nil
 }
 
@@ -178,10 +188,9 @@ func (r *runner) endNCCL() {
 	if r.nccl.trial != nil {
 		r.nccl.trial.Close()
 	}
-	if r.nccl.library.Version == 0 {
-		return
+	if r.nccl.library.Version != 0 {
+		r.abortNCCL()
 	}
-	r.abortNCCL()
 	r.nccl.log.close()
 }
 

@@ -30,7 +30,7 @@ func (r *runner) describeBootstrap(addr netip.Addr, hasPorts bool) launch.Bootst
 // bootstrapOf is describeBootstrap for any machine. value returns a variable as NCCL sees it.
 func bootstrapOf(ifs []cluster.Interface, worker cluster.DataAddr, hasPorts bool, value func(string) string) launch.Bootstrap {
 	names, family := value(ncclenv.SocketIfnameName), value(ncclenv.SocketFamilyName)
-	asksForSockets := ncclenv.DisablesRDMA(value(ncclenv.IBDisableName)) || strings.EqualFold(value("NCCL_NET"), string(ncclpath.Socket))
+	asksForSockets := socketSetting(value) != ""
 	b := launch.Bootstrap{Chosen: cluster.NCCLInterfaces(ifs, names, family), IsSet: names != "", OnRDMA: hasPorts && !asksForSockets}
 	if worker.Iface == "" { // behind NAT
 		return b
@@ -42,6 +42,18 @@ func bootstrapOf(ifs []cluster.Interface, worker cluster.DataAddr, hasPorts bool
 		}
 	}
 	return b
+}
+
+// socketSetting returns the setting that keeps NCCL off verbs, or "".
+func socketSetting(value func(string) string) string {
+	const netName = "NCCL_NET"
+	switch {
+	case ncclenv.DisablesRDMA(value(ncclenv.IBDisableName)):
+		return ncclenv.IBDisableName + " is " + value(ncclenv.IBDisableName)
+	case strings.EqualFold(value(netName), string(ncclpath.Socket)):
+		return netName + " is " + value(netName)
+	}
+	return ""
 }
 
 // giveInterface names an interface to NCCL, which reads the variable when it first creates or joins a communicator.

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"io/fs"
 	"maps"
@@ -19,10 +20,11 @@ import (
 // ncclLog is NCCL's debug log (NCCL_DEBUG_FILE). It is a memfd, so nothing is left behind if the process is killed.
 // NCCL writes one line per collective, which costs a microsecond or more, so the log is muted during timing.
 type ncclLog struct {
-	file    *os.File // nil until it is opened
-	copy    *logCopy // nil unless the user set NCCL_DEBUG_FILE
-	copyErr error    // why that file was not created; as in NCCL, the run continues
-	joins   int      // calls of markJoin
+	file    *os.File  // nil until it is opened
+	toNode  *logCopy  // in a child: to the log of its node
+	users   *usersLog // nil unless the user has asked for the log; always nil in a child
+	fileErr error     // why NCCL_DEBUG_FILE was not created; as in NCCL, the run continues
+	joins   int       // calls of markJoin
 	path    string
 	joined  int64 // offset at which the ranks joined their communicators
 	began   int64 // offset at which the case began
@@ -31,7 +33,7 @@ type ncclLog struct {
 	sockets nccllog.SocketDevices // nil until it is read
 	muting
 
-	stopCopying func() // nil unless the log is copied to standard error
+	stopCopies []func() // see logCopy.follow
 }
 
 // maxLogBytes limits how much of the log is read for one case.
@@ -39,22 +41,23 @@ const maxLogBytes = 4 << 20
 
 const partlyRead = "only 4 MiB were read, so transports, variables and choices may be missing; name fewer subsystems in NCCL_DEBUG_SUBSYS"
 
-// open sets the variables that NCCL must see at startup. No nccl.conf file can replace them.
-func (l *ncclLog) open() error {
+// open sets the variables that NCCL must see at startup. No nccl.conf file can replace them. print gets the lines that the
+// coordinator has asked for.
+func (l *ncclLog) open(spec *launch.Spec, print func(lines string)) (err error) {
 	if l.file != nil {
 		return nil
 	}
-	l.copy, l.copyErr = openLogCopy(os.Getenv(debugLevelName), os.Getenv(debugFileName))
+	l.users, l.fileErr = openUsersLog(spec, print)
 	level, subsystems := "INFO", neededSubsystems
-	if l.copy != nil && !l.copy.onlyWarnings { // only then does anybody read more
-		subsystems = withNeededSubsystems(os.Getenv(debugSubsysName))
-		if strings.EqualFold(os.Getenv(debugLevelName), "TRACE") {
-			level = "TRACE"
-		}
+	if l.users.wants(levelInfo | levelTrace) { // only then does anybody read more
+		subsystems = withNeededSubsystems(cmp.Or(os.Getenv(debugSubsysName), defaultSubsystems))
+	}
+	if l.users.wants(levelTrace) {
+		level = "TRACE"
 	}
 	os.Setenv(debugLevelName, level)
+	os.Setenv(debugLevelsName, mutedLevel) // it adds to NCCL_DEBUG, also in the timed iterations
 	os.Setenv(debugSubsysName, subsystems)
-	var err error
 	if l.file, l.path, err = newLogFile(); err != nil {
 		return err
 	}
@@ -62,13 +65,21 @@ func (l *ncclLog) open() error {
 	return nil
 }
 
-func (l *ncclLog) close() {
-	if l.stopCopying != nil {
-		l.stopCopying()
+// showUser copies the log of a process with ranks to the user, if the user has asked for it.
+func (l *ncclLog) showUser(log *os.File) {
+	if l.users != nil {
+		l.stopCopies = append(l.stopCopies, l.users.copyOf(log).follow())
 	}
-	if l.copy != nil {
-		l.copy.update(l.file)
-		l.copy.file.Close()
+}
+
+func (l *ncclLog) close() {
+	for _, stop := range l.stopCopies {
+		stop()
+	}
+	l.stopCopies = nil
+	l.toNode.update()
+	if l.users != nil && l.users.file != nil {
+		l.users.file.file.Close()
 	}
 	if l.file != nil {
 		l.file.Close()
@@ -97,7 +108,7 @@ func (l *ncclLog) markJoin() error {
 }
 
 func (l *ncclLog) markCase() error {
-	l.copy.update(l.file)
+	l.toNode.update()
 	l.began = l.size()
 	return l.unmute()
 }
@@ -109,7 +120,7 @@ func (l *ncclLog) effectiveSettings() map[string]string {
 	if size == 0 {
 		return map[string]string{"nccl log": "not written"}
 	}
-	l.copy.update(l.file)
+	l.toNode.update()
 	part := func(from int64) io.Reader {
 		return io.NewSectionReader(l.file, from, max(0, min(size-from, maxLogBytes)))
 	}
@@ -126,8 +137,8 @@ func (l *ncclLog) effectiveSettings() map[string]string {
 	if size-l.joined > maxLogBytes {
 		effective["nccl log"] = partlyRead
 	}
-	if l.copyErr != nil {
-		effective["nccl log"] = "not saved: " + l.copyErr.Error()
+	if l.fileErr != nil {
+		effective["nccl log"] = "not saved: " + l.fileErr.Error()
 	}
 	for _, own := range settings.Reserved {
 		delete(effective, own) // set by busbw
@@ -160,7 +171,7 @@ func (l *ncclLog) socketInterfaces(root fs.FS, effective map[string]string) laun
 func (l *ncclLog) recentWarnings(text string) string {
 	const tail = 64 << 10 // bytes; the warnings of a failure are at the end
 	size := l.size()
-	l.copy.update(l.file)
+	l.toNode.update()
 	from := max(size-tail, l.joined, l.began) // NCCL warns of harmless things at every start
 	warnings := slices.DeleteFunc(nccllog.LastWarnings(io.NewSectionReader(l.file, from, size-from)),
 		func(w string) bool { return strings.Contains(text, w) })

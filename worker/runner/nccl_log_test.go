@@ -21,6 +21,7 @@ const (
 // setNCCLLogEnv sets the user's variables. All that opening the log changes are restored after the test.
 func setNCCLLogEnv(t *testing.T, level, subsystems, file string) {
 	t.Setenv("NCCL_DEBUG", level)
+	t.Setenv("NCCL_DEBUG_LEVELS", "")
 	t.Setenv("NCCL_DEBUG_SUBSYS", subsystems)
 	t.Setenv("NCCL_DEBUG_FILE", file)
 }
@@ -48,12 +49,12 @@ func TestVariablesForTheLogOfNCCL(t *testing.T) {
 	} {
 		setNCCLLogEnv(t, c.level, "COLL", c.file)
 		var l ncclLog
-		must(t, l.open())
+		must(t, l.open(&launch.Spec{}, nil))
 		expectPrinted(t, c.rule, c.want, os.Getenv("NCCL_DEBUG"), os.Getenv("NCCL_DEBUG_SUBSYS"))
 		path, stopped := l.path, false
-		must(t, l.open())
+		must(t, l.open(&launch.Spec{}, nil))
 		expectPrinted(t, "one log", path, os.Getenv("NCCL_DEBUG_FILE"))
-		l.stopCopying = func() { stopped = true }
+		l.stopCopies = []func(){func() { stopped = true }}
 		must(t, l.file.Truncate(5))
 		l.close()
 		expectPrinted(t, "closed", "true 0", stopped, l.size(), os.Getenv("NCCL_DEBUG_FILE"))

@@ -3,47 +3,57 @@ package runner
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"busbw/coordinator/launch"
 )
 
-// Whatever the user asks of NCCL's log, busbw reads NCCL's choices, and the user's file gets the level that was asked for.
+// Whatever the user asks of NCCL's log, busbw reads NCCL's choices, and the user gets the level that was asked for.
 func TestUsersNCCLLog(t *testing.T) {
 	const (
-		choice  = "h:1:2 [0] NCCL INFO AllReduce: 8 Bytes -> Algo TREE proto LL channel{Lo..Hi}={0..1}\n"
-		warning = "h:1:2 [0] init.cc:1 NCCL WARN no route\n"
+		version = "NCCL version 2.32.3+cuda13.0\n"
+		info    = ncclInfoPrefix + version + ncclInfoPrefix + "AllReduce: 8 Bytes -> Algo TREE proto LL channel{Lo..Hi}={0..1}\n\n"
+		warning = ncclWarnPrefix + "no route\nto it\n"
+		notice  = "h:1:2 [0] net.cc:1 NCCL ATTN a fallback\n"
+		all     = info + warning + notice
 	)
-	for _, c := range []struct{ level, subsystems, file, wantSubsystems, want string }{
-		{"WARN", "", "", neededSubsystems, ""},
-		{"VERSION", "GRAPH", "nccl.%p", neededSubsystems, ""},
-		{"warn", "", "nccl.%p", neededSubsystems, warning},
-		{"INFO", "graph,init", "nccl.%p", neededSubsystems + ",GRAPH", choice + warning},
-		{"INFO", "^TUNING,COLL", "nccl.%p", "^COLL", choice + warning},
-		{"INFO", "", "missing/nccl", neededSubsystems, ""},
+	for _, c := range []struct {
+		own                     launch.NCCLLog
+		level, subsystems, file string
+		wantSubsystems          string
+		printed, saved          string
+	}{
+		{level: "INFO", subsystems: "GRAPH"}, // a node has set it
+		{own: launch.NCCLLog{Level: "loud"}, level: "loud"},
+		{own: launch.NCCLLog{Level: "VERSION"}, level: "VERSION", file: "nccl.%p", printed: version},
+		{own: launch.NCCLLog{Level: "warn"}, level: "warn", printed: version + warning},
+		{own: launch.NCCLLog{Level: "WARN", Levels: "bad,attn"}, level: "WARN", file: "/dev/stdout", printed: version + warning + notice},
+		{own: launch.NCCLLog{Level: "INFO"}, level: "INFO", wantSubsystems: ",BOOTSTRAP", printed: all},
+		{own: launch.NCCLLog{Level: "WARN"}, level: "WARN", file: "missing/nccl", printed: version + warning},
+		{own: launch.NCCLLog{Level: "WARN"}, level: "WARN", file: "nccl.%p", saved: version + warning},
+		{subsystems: "graph,init", file: "nccl.%p", wantSubsystems: ",GRAPH", saved: all},
 	} {
 		t.Chdir(t.TempDir())
-		for name, value := range map[string]string{debugLevelName: c.level, debugSubsysName: c.subsystems, debugFileName: c.file,
-			"NCCL_CONF_FILE": os.DevNull} {
-			t.Setenv(name, value)
-		}
+		setNCCLLogEnv(t, c.level, c.subsystems, c.file)
 		var l ncclLog
-		if err := l.open(); err != nil {
-			t.Fatal(err)
-		}
-		if os.Getenv(debugLevelName) != "INFO" || os.Getenv(debugSubsysName) != c.wantSubsystems {
-			t.Errorf("%+v: NCCL gets level %q of %q", c, os.Getenv(debugLevelName), os.Getenv(debugSubsysName))
-		}
-		if err := os.WriteFile(os.Getenv(debugFileName), []byte(choice+warning), 0o600); err != nil { // as the library does
-			t.Fatal(err)
-		}
+		var printed strings.Builder
+		must(t, l.open(&launch.Spec{Log: c.own}, func(lines string) { printed.WriteString(lines) }))
+		l.showUser(l.file)
+		expectPrinted(t, fmt.Sprintf("%+v: NCCL's variables", c), "INFO WARN "+neededSubsystems+c.wantSubsystems,
+			os.Getenv(debugLevelName), os.Getenv(debugLevelsName), os.Getenv(debugSubsysName))
+		must(t, os.WriteFile(os.Getenv(debugFileName), []byte(all), 0o600)) // as the library does
 		e := l.effectiveSettings()
-		if e["nccl algorithm"] != "Tree" || e["nccl warnings"] != "no route" || (e["nccl log"] != "") != (filepath.Dir(c.file) != ".") {
+		if e["nccl algorithm"] != "Tree" || e["nccl warnings"] != "no route" || (e["nccl log"] != "") != (c.file == "missing/nccl") {
 			t.Errorf("%+v: %q", c, e)
 		}
 		l.close()
-		if got, _ := os.ReadFile(fmt.Sprint("nccl.", os.Getpid())); string(got) != c.want {
-			t.Errorf("%+v: the user's file has %q", c, got)
+		text, _ := os.ReadFile(fmt.Sprint("nccl.", os.Getpid()))
+		if _, saved, _ := strings.Cut(string(text), "\n"); saved != c.saved || printed.String() != c.printed {
+			t.Errorf("%+v: saved %q, printed %q", c, saved, &printed)
 		}
 	}
 }
@@ -74,36 +84,25 @@ func TestNeededSubsystemsStayOn(t *testing.T) {
 	}
 }
 
-func TestPlaceholdersOfTheUsersLog(t *testing.T) {
-	t.Chdir(t.TempDir())
-	c, err := openLogCopy("INFO", "%h.%p.%%p")
-	must(t, err)
-	defer c.file.Close()
-	name, _ := os.Hostname()
-	expectWhole(t, "name", c.file.Name(), fmt.Sprintf("%s.%d.%%p", strings.Split(name, ".")[0], os.Getpid()))
-}
-
-// A runner may be killed at any time, so each use of the log copies its complete lines.
-func TestUsersLogIsKeptCurrent(t *testing.T) {
-	setNCCLLogEnv(t, "", "", "")
-	var l ncclLog
-	var err error
-	l.copy, err = openLogCopy("INFO", filepath.Join(t.TempDir(), "log"))
-	must(t, err)
-	write := memoryNCCLLog(t, &l)
-	for _, c := range []struct {
-		rule, text string
-		use        func()
-		want       int
-	}{
-		{"half a line waits", "\nab", func() { _ = l.markCase() }, 1},
-		{"its end", "c\n", func() { l.effectiveSettings() }, 5},
-		{"a failure", "d\n", func() { l.recentWarnings("") }, 7},
-		{"more than one read", strings.Repeat("123456789\n", 10_000), l.close, 100_007},
-	} {
-		write(c.text)
-		c.use()
-		got, _ := os.ReadFile(l.copy.file.Name())
-		expectWhole(t, c.rule, len(got), c.want)
-	}
+func TestLogIsFollowedUntilStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l ncclLog
+		write := memoryNCCLLog(t, &l)
+		var copied atomic.Int64
+		stop := (&logCopy{from: l.file, to: func(lines string) { copied.Add(int64(len(lines))) }}).follow()
+		tick := func() { time.Sleep(followInterval + time.Millisecond) }
+		for _, c := range []struct {
+			rule, text string
+			wait       func()
+			want       int64
+		}{
+			{"half a line waits", "\nab", tick, 1},
+			{"its end", "c\n", tick, 5},
+			{"more than one read", strings.Repeat("123456789\n", 10_000), stop, 100_005},
+		} {
+			write(c.text)
+			c.wait()
+			expectWhole(t, c.rule, copied.Load(), c.want)
+		}
+	})
 }

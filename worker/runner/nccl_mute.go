@@ -22,6 +22,9 @@ type muting struct {
 	fd         int
 }
 
+// mutedLevel is the level of the log in the timed iterations.
+const mutedLevel = "WARN"
+
 // mute silences the log. It is called once NCCL has logged its choices for the size.
 func (l *ncclLog) mute() error {
 	if l.muted || l.file == nil {
@@ -29,7 +32,7 @@ func (l *ncclLog) mute() error {
 	}
 	if !l.redirected {
 		l.level = os.Getenv(debugLevelName)
-		changed, err := l.setLevel("WARN")
+		changed, err := l.setLevel(mutedLevel)
 		if changed || err != nil {
 			l.muted = changed
 			return err
@@ -82,8 +85,10 @@ func newLogFile() (f *os.File, path string, err error) {
 	if f, err = memoryFile("busbw-nccl-log"); err != nil {
 		return nil, "", fmt.Errorf("NCCL's log: %w", err)
 	}
-	return f, fmt.Sprintf("/proc/self/fd/%d", f.Fd()), nil
+	return f, pathOfFD(f), nil
 }
+
+func pathOfFD(f *os.File) string { return fmt.Sprintf("/proc/self/fd/%d", f.Fd()) }
 
 func memoryFile(name string) (*os.File, error) {
 	// Kernels may refuse an executable memfd (vm.memfd_noexec=2). Those before 6.3 do not know the flag.

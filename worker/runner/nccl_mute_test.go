@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"testing"
+
+	"busbw/coordinator/launch"
 )
 
 func TestOnlyTheFirstBatchOfACaseIsLogged(t *testing.T) {
@@ -26,7 +28,7 @@ func TestOnlyTheFirstBatchOfACaseIsLogged(t *testing.T) {
 func TestLogThatNCCLHasNotOpenedIsNotMuted(t *testing.T) {
 	setNCCLLogEnv(t, "", "", "")
 	var l ncclLog
-	must(t, errors.Join(l.mute(), l.open(), l.mute()))
+	must(t, errors.Join(l.mute(), l.open(&launch.Spec{}, nil), l.mute()))
 	defer l.close()
 	expectPrinted(t, "muted, redirected", "false false", l.muted, l.redirected)
 }

@@ -137,11 +137,12 @@ func TestNoNCCL(t *testing.T) {
 
 // NCCL's output during timing is discarded.
 func TestNCCLLogIsMuted(t *testing.T) {
-	for name, value := range map[string]string{"NCCL_DEBUG": "INFO", "NCCL_DEBUG_SUBSYS": "TUNING", "NCCL_CONF_FILE": os.DevNull} {
+	for name, value := range map[string]string{"NCCL_DEBUG": "INFO", "NCCL_DEBUG_LEVELS": "", "NCCL_DEBUG_SUBSYS": "TUNING",
+		"NCCL_CONF_FILE": os.DevNull} {
 		t.Setenv(name, value)
 	}
 	var l ncclLog
-	if err := l.open(); err != nil {
+	if err := l.open(&launch.Spec{}, nil); err != nil {
 		t.Fatal(err)
 	}
 	defer l.close()
@@ -285,7 +286,7 @@ func TestLifeOfACommunicator(t *testing.T) {
 	b := launch.CaseBody{NCCL: dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: c.groups}).(launch.NCCLReply).IDs}
 	_, err := r.joinNCCL(t.Context(), c, b)
 	must(t, err)
-	expectPrinted(t, "joining is a call; the log is not printed", "1 1 true", k.arrived.Load(), k.finished.Load(), log.stopCopying == nil)
+	expectPrinted(t, "joining is a call; the log is not printed", "1 1 true", k.arrived.Load(), k.finished.Load(), log.stopCopies == nil)
 	onRank := func(f func() error) error { return r.onRanks(r.ranks, func(*rank) error { return f() }) }
 	must(t, onRank(func() error {
 		memory, err := allocNCCL(k.gpuCtx, 16)
@@ -353,7 +354,7 @@ func TestRankThatCannotJoinEndsTheWait(t *testing.T) {
 	_, err := r.joinNCCL(t.Context(), r.active, launch.CaseBody{NCCL: ids})
 	p := r.ncclProgress()
 	expectPrinted(t, "rank 0 is the second of its group", "true [0 0 -1] [1 1] [0 0]", err != nil, blamedByAbort(r), p.Arrived, p.Finished)
-	expectWhole(t, "a diagnosis gets the log", r.nccl.log.stopCopying != nil, true)
+	expectWhole(t, "a diagnosis gets the log", r.nccl.log.stopCopies != nil, true)
 }
 
 func TestCommunicatorIsConfiguredForItsCase(t *testing.T) {

@@ -14,7 +14,6 @@ import (
 	"busbw/collectives/host"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/rdma"
 	"busbw/reports/sliceutil"
 	"busbw/worker/node"
 )
@@ -63,10 +62,7 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 		reply.GPUs = r.findLinkGPU(*b.LinkGPU, b.Rails)
 	}
 	reply.Files, reply.Inventory, reply.CPUQuota = r.spec.Files, r.inventory(), host.CPUQuota(r.root)
-	reply.RDMA, err = r.openRails(b.Rails, b.MaxPorts)
-	if errors.Is(err, rdma.ErrSetting) && b.OnlyBarriers && len(b.Rails) == 0 { // NCCL may still accept the setting
-		reply.RDMA.None, err = err.Error(), nil
-	}
+	reply.RDMA, err = r.openOrDescribeRails(b)
 	reply.Bootstrap = r.describeBootstrap(addr, len(reply.RDMA.Ports) > 0)
 	if r.spec.Diagnose {
 		reply.Libraries = r.loadedLibraries()

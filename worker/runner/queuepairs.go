@@ -50,7 +50,6 @@ type mesh struct {
 	peers     map[int][]int // per local rank, sorted
 	wanted    map[int][]int // the peers that the case of the last KindNeeds requires
 	needsJoin bool          // links are open but not yet connected
-	ports     []watchedPort // distinct ports that the local ranks use
 }
 
 // planLinks records the peers that a case needs, and reports whether this node's links must be replaced. They must

@@ -29,8 +29,8 @@ func (r *runner) readPorts(s rdma.Settings) (rails []rdma.Rail, passed []string,
 	if err != nil {
 		return nil, nil, nil, fmt.Errorf("RDMA devices: %w", err)
 	}
-	if !s.Disable {
-		rdma.LocateDataDirect(hcas, s)
+	if selected, _ := rdma.Rails(hcas, s); len(selected) > 0 && !s.Disable {
+		rdma.LocateDataDirect(hcas, s) // it opens the devices
 	}
 	hcas = r.tree().PlaceHCAs(hcas)
 	rails, passed = rdma.Rails(hcas, s)
@@ -125,7 +125,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 	reply.DefaultQPs = s.QPs == 1 && !slices.Contains(r.spec.Given, "NCCL_IB_QPS_PER_CONNECTION")
 	reply.Aside = assigned.aside
 	reply.Idle = assigned.idle
-	reply.HasNearest = reply.Ports != nil && len(names) == 0 && (len(assigned.idle) == 0 || !assigned.sharesNear)
+	reply.HasNearest = reply.Ports != nil && len(names) == 0 && assigned.hasNearest()
 	reply.Available = assigned.available
 	reply.Inactive = sorted.Inactive()
 	reply.Notes = append(s.Warnings(), ncclenv.Ignored(r.spec.Settings, reply.Rails[0].Layer == naming.InfiniBand)...)
@@ -162,7 +162,7 @@ func (r *runner) closeRails() {
 	for _, k := range r.ranks {
 		k.queues.close()
 	}
-	r.mesh = nil
+	r.mesh, r.ports = nil, nil
 }
 
 // limitPorts reopens the ports, so that they fit those of the other nodes.
@@ -214,6 +214,9 @@ type portAssignment struct {
 
 	sharesNear bool // a rank has only some of the ports that are nearest to its GPU
 }
+
+// hasNearest reports whether the ranks have every data port that is nearest to one of their GPUs.
+func (a portAssignment) hasNearest() bool { return len(a.idle) == 0 || !a.sharesNear }
 
 // assignPorts assigns ports to the ranks.
 func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []string, s rdma.Settings, maxPorts int,
@@ -268,13 +271,7 @@ func (r *runner) portsOfNCCL(hcas []rdma.HCA) (ports []launch.Rail, warning stri
 		return nil, "" // NCCL is not used, or will report the invalid value itself
 	}
 	rails, _ := rdma.Rails(hcas, s)
-	for _, rail := range rails {
-		port := launch.Rail{Name: rail.String(), Layer: rail.Port.LinkLayer, Wiring: r.wiring().OfPort(rail.String())}
-		if gb := rail.Port.LineGbps() / 8; gb > 0 {
-			port.LineGBps = &gb
-		}
-		ports = append(ports, port)
-	}
+	ports = sliceutil.Map(rails, r.describeRail)
 	if sorted := r.dataPorts(hcas, s); sorted.HasRivals() {
 		text, remedy := sorted.RivalWarning(s.HCA)
 		warning = text + "; " + remedy
@@ -293,14 +290,18 @@ func (r *runner) gpuPlaces() []rdma.Place {
 	return r.tree().PlacesOf(addresses)
 }
 
-// describeBundle describes a rank's ports as one rail. They carry equal shares, so the slowest sets the rate.
+// describeBundle describes a rank's open ports.
 func (r *runner) describeBundle(devices []*rdma.Device) launch.Rail {
-	all := r.describePort(devices[0])
-	if len(devices) > 1 {
+	return asOneRail(sliceutil.Map(devices, r.describePort))
+}
+
+// asOneRail joins a rank's ports. They carry equal shares, so the slowest sets the rate.
+func asOneRail(ports []launch.Rail) launch.Rail {
+	all := ports[0]
+	if len(ports) > 1 {
 		all.Members = []launch.Rail{all}
 	}
-	for _, d := range devices[1:] {
-		one := r.describePort(d)
+	for _, one := range ports[1:] {
 		all.Members, all.BondMembers = append(all.Members, one), max(all.BondMembers, one.BondMembers)
 		all.Name, all.Address, all.MTU = all.Name+"+"+one.Name, all.Address+" + "+one.Address, min(all.MTU, one.MTU)
 		if all.LineGBps != nil && (one.LineGBps == nil || *one.LineGBps < *all.LineGBps) {
@@ -308,15 +309,24 @@ func (r *runner) describeBundle(devices []*rdma.Device) launch.Rail {
 		}
 	}
 	if all.LineGBps != nil {
-		all.LineGBps = new(*all.LineGBps * float64(len(devices)))
+		all.LineGBps = new(*all.LineGBps * float64(len(ports)))
 	}
 	return all
 }
 
-// describePort describes a port for the coordinator.
+// describeRail describes what sysfs shows of a port.
+func (r *runner) describeRail(rail rdma.Rail) launch.Rail {
+	out := launch.Rail{Name: rail.String(), Layer: rail.Port.LinkLayer, Wiring: r.wiring().OfPort(rail.String())}
+	if gb := rail.Port.LineGbps() / 8; gb > 0 {
+		out.LineGBps = &gb
+	}
+	return out
+}
+
+// describePort describes an open port for the coordinator.
 func (r *runner) describePort(d *rdma.Device) launch.Rail {
-	out := launch.Rail{Name: d.Rail.String(), Address: "GID " + d.GID.String(), Layer: d.Rail.Port.LinkLayer, MTU: d.MTU}
-	out.Wiring = r.wiring().OfPort(out.Name)
+	out := r.describeRail(d.Rail)
+	out.Address, out.MTU = "GID "+d.GID.String(), d.MTU
 	if out.Layer == naming.InfiniBand {
 		out.Address = fmt.Sprintf("LID %d", d.Rail.Port.LID)
 	} else {
@@ -324,9 +334,6 @@ func (r *runner) describePort(d *rdma.Device) launch.Rail {
 	}
 	if bond := d.Rail.Port.Bond; !bond.Failover && !bond.Uplinks {
 		out.BondMembers = len(bond.Members)
-	}
-	if gb := d.Rail.Port.LineGbps() / 8; gb > 0 {
-		out.LineGBps = &gb
 	}
 	if d.Rail.HCA.PCI == "" && d.GID.Netdev != "" { // Soft-RoCE invents a rate if the interface has none
 		out.LineGBps = node.LineRate(r.root, d.GID.Netdev)

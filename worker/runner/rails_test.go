@@ -372,7 +372,7 @@ func TestOpenedRailsAreDescribed(t *testing.T) {
 		must(t, err)
 		a, b := got.Rails[0], got.Rails[1]
 		expectWhole(t, rule,
-			byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.Notes), len(r.mesh.ports)), want)
+			byDeviceNumber(a.Name, b.Name, got.Available, got.Idle, len(got.Data), len(got.Notes), len(r.ports)), want)
 		return got
 	}
 	ports := portsOnSwitches(0, 0, 1, 1)

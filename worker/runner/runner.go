@@ -57,9 +57,10 @@ type runner struct {
 	addrs        []string                 // data addresses, per node
 	machines     []string                 // machine IDs, per node
 	active       *activeCase
-	streaming    []*rank      // the ranks whose threads run a stream
-	mesh         *mesh        // nil if the ranks have no RDMA device
-	gpuCounters  *gpuCounters // nil if the buffers are in host memory
+	streaming    []*rank       // the ranks whose threads run a stream
+	mesh         *mesh         // nil if the ranks have no RDMA device
+	ports        []watchedPort // the distinct RDMA ports of the ranks, open or not
+	gpuCounters  *gpuCounters  // nil if the buffers are in host memory
 	net          netCounters
 	congestion   congestionControl
 	peer         *launch.PeerLink // the GPU interconnect; nil if unknown or unused

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -162,26 +160,4 @@ func (r *runner) measureModel(b launch.ModelBody) (any, error) {
 		reply.Constants = append(reply.Constants, launch.ModelConstant(c))
 	}
 	return reply, err
-}
-
-// followInterval is the time whose lines of NCCL's log a crash can lose.
-const followInterval = 50 * time.Millisecond
-
-// copyToStderr copies the lines that a log gains to standard error, until stop is called.
-func copyToStderr(log *os.File) (stop func()) {
-	to, done := &logCopy{file: os.Stderr}, make(chan struct{})
-	go func() {
-		for {
-			select {
-			case <-done:
-				return
-			case <-time.After(followInterval):
-				to.update(log)
-			}
-		}
-	}()
-	return func() {
-		close(done)
-		to.update(log)
-	}
 }

@@ -5,14 +5,10 @@ package runner
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
-	"testing/synctest"
-	"time"
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -159,29 +155,6 @@ func TestModelHasTheRateOfCopies(t *testing.T) {
 	if !slices.ContainsFunc(got, func(c launch.ModelConstant) bool { return c.Name == "PCIE_GBPS" && near(c.Value, 4) }) {
 		t.Errorf("%+v", got)
 	}
-}
-
-func TestLogIsFollowedUntilStop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-		must(t, err)
-		defer log.Close()
-		copied, err := os.Create(log.Name() + ".copy")
-		must(t, err)
-		defer copied.Close()
-		stderr := os.Stderr
-		os.Stderr = copied
-		stop := copyToStderr(log)
-		os.Stderr = stderr
-		for i, wait := range []func(){func() { time.Sleep(51 * time.Millisecond) }, stop} {
-			_, err = log.WriteString("line\n")
-			must(t, err)
-			wait()
-			text, err := os.ReadFile(copied.Name())
-			must(t, err)
-			expectKnown(t, "lines", strings.Count(string(text), "line"), i+1)
-		}
-	})
 }
 
 func TestQueuePairsOfAnEarlierCaseAreNoPath(t *testing.T) {

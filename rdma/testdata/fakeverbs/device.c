@@ -114,6 +114,7 @@ void ibv_free_device_list(struct rv_device **l) {
 
 struct rv_context *ibv_open_device(struct rv_device *d) {
   EXISTS(device, d, NULL);
+  fake_open_fault();
   char node[400];
   snprintf(node, sizeof node, "/dev/infiniband/%s", d->dev_name);
   if (access(node, R_OK | W_OK)) return 0;

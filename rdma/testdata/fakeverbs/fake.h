@@ -49,6 +49,7 @@ struct port {
   int late, delay_us, noisy, steady;
 };
 int fake_resolve(void);                                            // 0, or a planted ETIMEDOUT
+void fake_open_fault(void);
 int fake_fault(int from_gpu, int to_gpu, int remote, uint64_t *n); // the status of a planted fault, or OK
 int fake_read(const char *path, char *to, int n); // reads the first line; -1 if the file is missing
 int fake_port(const char *root, const char *device, int num, struct port *p);

@@ -244,16 +244,26 @@ static void log_communicator(ncclComm_t c) {
   if (version < 22200) fake_connect(c, 0);
 }
 
+// Each process logs its version once (src/init.cc, showVersion).
+static void log_version(ncclComm_t c) {
+  static int logged;
+  int v = fake_knob("FAKENCCL_VERSION") ? atoi(fake_knob("FAKENCCL_VERSION")) : 22304;
+  if (!__atomic_exchange_n(&logged, 1, __ATOMIC_RELAXED))
+    fake_log(c, "INIT", "NCCL version %d.%d.%d+cuda12.6", v / 10000, v / 100 % 100, v % 100);
+}
+
 void *fake_join(void *x) {
   ncclComm_t c = x;
   int error = 0;
+  log_version(c);
   if (fake_for("FAKENCCL_HANG", c->rank))
     while (!fake_gone(c)) usleep(1000);
   else
     error = meet(c);
   if (fake_gone(c)) return NULL;
   if (!error) {
-    const char *set[] = {"NCCL_ALGO", "NCCL_PROTO", "NCCL_BUFFSIZE", "NCCL_MIN_CTAS", "NCCL_MAX_CTAS", "NCCL_MNNVL_ENABLE"}; // what it knows
+    const char *set[] = {"NCCL_ALGO", "NCCL_PROTO", "NCCL_BUFFSIZE", "NCCL_MIN_CTAS", "NCCL_MAX_CTAS", "NCCL_MNNVL_ENABLE",
+                         "NCCL_PLUGIN_TOKEN"}; // what it knows; the last stands for the secret of a plugin
     for (size_t i = 0; i < sizeof set / sizeof *set; i++)
       if (getenv(set[i])) fake_log(c, "ENV", "%s set by environment to %s", set[i], getenv(set[i]));
     log_communicator(c);
