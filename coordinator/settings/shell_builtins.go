@@ -137,8 +137,10 @@ func (s *shell) applyDeclaration(builtin string, options []string, d declaration
 	default:
 		v = old
 	}
-	unexports := isExport && has("n") || slices.Contains(options, "+x")
-	v.exported = !unexports && (old.exported || isExport || has("x") || s.now.vars[exportAllKey].value != "")
+	v = s.withExport(v, old, isExport || has("x"))
+	if isExport && has("n") || slices.Contains(options, "+x") {
+		v.exported, v.partly = false, false
+	}
 	s.store(d.name, v)
 }
 
@@ -296,13 +298,21 @@ func (s *shell) setOptions(args []string) {
 		has := func(letter, name string) bool {
 			return strings.Contains(a, letter) || i+1 < len(args) && args[i+1] == name
 		}
-		option := variable{value: strings.Trim(a[:1], "+")}
 		if has("a", "allexport") {
-			s.store(exportAllKey, option)
+			s.setOption(exportAllKey, a[0] == '-')
 		}
 		if has("e", "errexit") {
-			s.store(exitOnErrorKey, option)
+			s.setOption(exitOnErrorKey, a[0] == '-')
 		}
+	}
+}
+
+// setOption turns an option on or off. One that is off has no entry, so that it merges with one that was never set.
+func (s *shell) setOption(key string, on bool) {
+	if on {
+		s.store(key, variable{value: optionOn})
+	} else {
+		s.now = s.now.restore(&state{}, []string{key})
 	}
 }
 

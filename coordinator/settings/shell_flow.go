@@ -186,7 +186,7 @@ func (s *shell) run(st *syntax.Stmt) outcome {
 func (s *shell) exitsOnError(command syntax.Command, o outcome) bool {
 	switch command.(type) {
 	case *syntax.CallExpr, *syntax.Subshell, *syntax.TestClause, *syntax.ArithmCmd:
-		return !s.isTested && o.ok == nil && o.failed != nil && o.failed.vars[exitOnErrorKey].value == "-"
+		return !s.isTested && o.ok == nil && o.failed != nil && o.failed.vars[exitOnErrorKey].value == optionOn
 	}
 	return false
 }

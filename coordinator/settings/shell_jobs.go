@@ -66,14 +66,18 @@ func (s *shell) record(kind commandKind, env variables) {
 
 // settingsIn returns the settings of a program with the given environment. One that the script removes from busbw's
 // own environment is empty, which unsets it.
-func (r *reading) settingsIn(env variables) variables {
+func (s *shell) settingsIn(env variables) variables {
 	settings := variables{}
 	for key, v := range env {
 		name, inConf := strings.CutPrefix(key, confPrefix)
 		if own, ok := env[name]; inConf && ok && !own.unset || !isSetting(name) || v.list != nil {
 			continue
 		}
-		if _, inherited := r.lookup(name); !v.unset || inherited {
+		_, inherited := s.lookup(name)
+		if v.partly && !inherited && !isUndecided(v.value) {
+			v.value = s.undecided(cause{kind: onCondition}, "")
+		}
+		if !v.unset || inherited {
 			settings[name] = variable{value: v.value, line: v.line}
 		}
 	}

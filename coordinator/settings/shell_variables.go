@@ -27,12 +27,13 @@ type variable struct {
 	line     int
 	exported bool
 	unset    bool
+	partly   bool // exported on some paths only
 }
 
 func (v variable) text() string { return v.value + strings.Join(v.list, " ") }
 
 func (v variable) equal(o variable) bool {
-	return v.value == o.value && v.exported == o.exported && v.unset == o.unset &&
+	return v.value == o.value && v.exported == o.exported && v.unset == o.unset && v.partly == o.partly &&
 		slices.Equal(v.list, o.list) && slices.Equal(v.bodies, o.bodies)
 }
 
@@ -48,6 +49,9 @@ const (
 	filePrefix     = "file "     // the text that the script wrote to a file
 	confPrefix     = "conf "     // a setting that the script wrote to an nccl.conf
 )
+
+// optionOn is the value of an option such as exportAllKey that is certain to be on.
+const optionOn = "on"
 
 // exported returns what a child process gets.
 func (vs variables) exported() variables {
@@ -111,8 +115,16 @@ func (s *shell) get(name string) (v variable, ok bool) {
 // set gives a variable a value. It stays exported if it was.
 func (s *shell) set(name string, v variable) {
 	old, _ := s.get(name)
-	v.exported = v.exported || old.exported || s.now.vars[exportAllKey].value != ""
-	s.store(name, v)
+	s.store(name, s.withExport(v, old, v.exported))
+}
+
+// withExport returns v as the successor of old. It is exported if old was, if the command exports it, or after set -a.
+func (s *shell) withExport(v, old variable, exports bool) variable {
+	all := s.now.vars[exportAllKey].value
+	isCertain := exports || all == optionOn || old.exported && !old.partly
+	v.exported = isCertain || old.exported || isUndecided(all)
+	v.partly = v.exported && !isCertain
+	return v
 }
 
 // store replaces a variable.
@@ -147,6 +159,7 @@ func (s *shell) merge(a, b *state) *state {
 			continue
 		}
 		v := variable{line: max(x.line, y.line), exported: x.exported || y.exported}
+		v.partly = x.partly || y.partly || x.exported != y.exported
 		if x.bodies != nil || y.bodies != nil {
 			isKnown := func(body *syntax.Stmt) bool { return slices.Contains(x.bodies, body) }
 			v.bodies = slices.Concat(x.bodies, slices.DeleteFunc(slices.Clone(y.bodies), isKnown))
