@@ -320,7 +320,7 @@ const (
 	Beyond       = compare.Beyond
 	Failed       = compare.Failed
 	Guessed      = compare.Guessed
-	FromTraining = compare.FromTraining
+	FromTraining = record.FromTraining
 )
 
 // Errors of package [compare].

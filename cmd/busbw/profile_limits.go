@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"busbw/coordinator/profile"
@@ -10,6 +12,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -61,7 +64,7 @@ func writeLimits(out, errs io.Writer, format string, l verdict.Limits) error {
 	for _, note := range l.Notes {
 		fmt.Fprintf(&b, "  %s\n", note)
 	}
-	for _, f := range l.Findings {
+	for _, f := range foldPasses(l.Findings) {
 		subject := f.Subject
 		if f.Node != "" {
 			subject = f.Node + ": " + subject
@@ -84,4 +87,38 @@ func writeLimits(out, errs io.Writer, format string, l verdict.Limits) error {
 	}
 	_, err := io.WriteString(out, b.String())
 	return err
+}
+
+// maxListedPasses is the number of results that are listed one by one if they pass the same limit.
+const maxListedPasses = 8
+
+// foldPasses keeps only the worst of many results that pass the same limit, in the place of the first.
+func foldPasses(findings []record.Finding) (out []record.Finding) {
+	type key struct {
+		subject, want string
+		verdict       record.Verdict
+	}
+	keyOf := func(f record.Finding) key { return key{f.Subject, f.Want, f.Verdict} }
+	worst := map[key]*record.Finding{}
+	for _, same := range sliceutil.GroupBy(findings, keyOf) {
+		if same[0].Verdict != record.Pass || len(same) <= maxListedPasses {
+			continue
+		}
+		slices.SortStableFunc(same, func(a, b record.Finding) int { return cmp.Compare(a.Measured.Value, b.Measured.Value) })
+		f := same[0]
+		if f.Measured.AtMost {
+			f = same[len(same)-1]
+		}
+		f.Got += fmt.Sprintf("; the worst of %d that pass", len(same))
+		worst[keyOf(f)] = &f
+	}
+	for _, f := range findings {
+		switch folded, isFolded := worst[keyOf(f)]; {
+		case !isFolded:
+			out = append(out, f)
+		case folded != nil:
+			out, worst[keyOf(f)] = append(out, *folded), nil
+		}
+	}
+	return out
 }

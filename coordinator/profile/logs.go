@@ -247,7 +247,11 @@ func (p *Profile) unjudged(results []record.Result, judged map[testKey]bool) (ou
 		return k
 	}
 	for _, test := range sliceutil.GroupBy(open, inAnyRun) {
-		largest := slices.MaxFunc(test, func(a, b *record.Result) int { return cmp.Compare(a.Bytes, b.Bytes) })
+		largest := slices.MaxFunc(test, func(a, b *record.Result) int {
+			shareOfA, _ := a.PortShare()
+			shareOfB, _ := b.PortShare()
+			return cmp.Or(cmp.Compare(a.Bytes, b.Bytes), cmp.Compare(shareOfB, shareOfA)) // the slowest of several ports
+		})
 		out = append(out, p.withoutLimit(largest))
 	}
 	return out
@@ -282,6 +286,9 @@ func (p *Profile) withoutLimit(r *record.Result) record.Finding {
 	if share, ok := m.Utilization(); ok && m.Ceiling().Line.GBps > 0 {
 		f.Got += "; it reaches " + textfmt.Percent(share) + " of the line rate"
 	}
+	if share, ok := r.PortShare(); ok {
+		f.Got += "; it reaches " + textfmt.Percent(share) + " of the port"
+	}
 	if r.Error != "" || r.HasWrongData() {
 		f.Got = "not judged: the test failed"
 	}
@@ -302,6 +309,9 @@ func (p *Profile) limitsFor(r *record.Result) string {
 	}
 	if len(same) == 0 {
 		same = other
+	}
+	if len(same) == 0 && r.IsPortBandwidth() {
+		return "a test of RDMA writes (ib_write_bw), because no source has a limit for this operation"
 	}
 	if len(same) == 0 && p.AsFound && p.found.gpus.model == "" {
 		return "the GPU model, which these results do not show: name a profile (busbw profile list); --network alone suits only tests of ports"

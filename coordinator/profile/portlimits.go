@@ -68,7 +68,8 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 			best[k] = g
 		}
 	}
-	for _, owned := range sliceutil.GroupBy(ports, func(k key) string { return k.owner }) {
+	byOwner := sliceutil.GroupBy(ports, func(k key) string { return k.owner })
+	for _, owned := range byOwner {
 		g := best[owned[0]] // becomes the owner's worst port
 		for _, k := range owned[1:] {
 			if better(g, best[k]) {
@@ -81,6 +82,9 @@ func (p *Profile) portFindings(l *Limit, results []record.Result) (out []record.
 		}
 		if g.port != "" {
 			f.Got += " on " + g.port
+		}
+		if g.node == "" && len(byOwner) > 1 {
+			f.Got += " in " + g.owner
 		}
 		if f.Verdict == record.Fail && g.bytes < int64(l.LenientBelow) && g.value >= (1-lenience)*g.limit.Value() {
 			f.Verdict, f.Remedy = record.Warn, fmt.Sprintf("repeat the test with messages of %s or more", l.LenientBelow)

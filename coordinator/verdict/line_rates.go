@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -13,7 +14,7 @@ import (
 	"busbw/reports/sliceutil"
 )
 
-// setStatedLineRates gives collectives between nodes that have no hardware limit the line rate of --network, so that
+// setStatedLineRates gives tests between nodes that have no hardware limit the line rate of --network, so that
 // reports show their share of it. That decides no verdict. p may be nil.
 func setStatedLineRates(p *profile.Profile, results []record.Result) {
 	if p == nil {
@@ -23,7 +24,7 @@ func setStatedLineRates(p *profile.Profile, results []record.Result) {
 	open := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool { return r.Limit == nil && !r.IsIncident() })
 	for _, run := range sliceutil.GroupBy(open, func(r *record.Result) string { return r.Run }) {
 		for _, r := range run {
-			r.Limit = statedLineRate(fitted, r)
+			r.Limit = cmp.Or(statedLineRate(fitted, r), statedPortRate(fitted, r))
 		}
 		if slices.ContainsFunc(run, exceedsLimit) {
 			withdrawLineRate(run)
@@ -50,6 +51,14 @@ func statedLineRate(p *profile.Profile, r *record.Result) *record.Limit {
 	return &record.Limit{Name: name, GBps: gbps, Rate: perNode, Each: "node", How: fmt.Sprintf("%d × %g Gb/s of --network", n.Ports, n.Gbps)}
 }
 
+// statedPortRate returns the stated rate of a port, if r is a test of perftest that has crossed one, and otherwise nil.
+func statedPortRate(p *profile.Profile, r *record.Result) *record.Limit {
+	if !r.IsImported() || !r.IsPortBandwidth() || r.Scope == record.IntraScope || !p.StatesNetwork() || p.NICs.Gbps == 0 {
+		return nil
+	}
+	return &record.Limit{Name: record.LineRateLimit, GBps: p.NICs.Gbps / 8, How: fmt.Sprintf("ports of %g Gb/s", p.NICs.Gbps)}
+}
+
 // canHaveLineRate reports whether it is known what a result sends through the ports of its nodes.
 func canHaveLineRate(r *record.Result) bool {
 	_, err := collectives.ParseOp(r.Op)
@@ -72,7 +81,7 @@ func spansAllNodes(r *record.Result) bool {
 
 // narrowToOwnPorts makes the shares of a run's tests those of the ports that their GPUs can use.
 func narrowToOwnPorts(p *profile.Profile, run []*record.Result) {
-	rated := sliceutil.Filter(run, func(r *record.Result) bool { return r.Limit != nil })
+	rated := sliceutil.Filter(run, func(r *record.Result) bool { return r.Limit != nil && !r.IsPortBandwidth() })
 	for _, sizes := range sliceutil.GroupBy(rated, testOf) {
 		r := sizes[0]
 		op, _ := collectives.ParseOp(r.Op)
@@ -97,6 +106,9 @@ func narrowToOwnPorts(p *profile.Profile, run []*record.Result) {
 func exceedsLimit(r *record.Result) bool {
 	if r.Limit == nil {
 		return false
+	}
+	if share, ok := r.PortShare(); ok {
+		return share > record.LimitTolerance
 	}
 	m := record.MergeLaunches([]record.Result{*r})
 	return m.ExceedsRatedLimit()

@@ -141,7 +141,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 			c.Rows = append(c.Rows, row)
 		}
 	}
-	c.hasJob = anySide(sides, func(r record.Result) bool { return r.Source == FromTraining })
+	c.hasJob = anySide(sides, func(r record.Result) bool { return r.Source == record.FromTraining })
 	if !c.hasJob { // a job has its own sizes
 		c.gaps = findGaps(sides, cases, order, apart)
 	}

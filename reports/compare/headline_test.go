@@ -201,7 +201,7 @@ func TestASignificantChangeLeads(t *testing.T) {
 func TestAJobLeadsWithItsMean(t *testing.T) {
 	job := once("job", 4, 0.8)
 	for i := range job.Results {
-		job.Results[i].Source = FromTraining
+		job.Results[i].Source = record.FromTraining
 	}
 	expectListed(t, "speed", "job against test: +78.9 % on average over 2 cases, measured once|"+
 		"largest change: 2.500 µs against 10.00 µs in all_reduce of 8 B, scope cross|largest loss: 0.86 against 1.07 GB/s at 1 GiB",

@@ -14,9 +14,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// FromTraining is the Source of records that NCCL Inspector collected in a job.
-const FromTraining = "imported: NCCL Inspector"
-
 // alignJobs makes the records of a job comparable with tests. A job has its own sizes, types and communicators. So
 // each record is mapped to the test of the same operation and scope with the nearest size, keeping the job's bus
 // bandwidth.
@@ -27,14 +24,14 @@ func alignJobs(sides []Side) (out []Side, notes []string) {
 	}
 	out = slices.Clone(sides)
 	for i, s := range sides {
-		if !slices.ContainsFunc(s.Results, func(r record.Result) bool { return r.Source == FromTraining }) {
+		if !slices.ContainsFunc(s.Results, func(r record.Result) bool { return r.Source == record.FromTraining }) {
 			continue
 		}
 		out[i].Results = nil
 		lost := 0
 		for _, r := range s.Results {
 			switch t := nearestTest(&r, tests); {
-			case r.Source != FromTraining:
+			case r.Source != record.FromTraining:
 				out[i].Results = append(out[i].Results, r)
 			case t == nil:
 				lost++
@@ -59,7 +56,7 @@ func alignJobs(sides []Side) (out []Side, notes []string) {
 func testsOf(sides []Side) (tests []record.Result) {
 	for _, s := range sides {
 		for _, r := range s.Results {
-			if r.Source != FromTraining && len(r.Seconds) > 0 && r.Error == "" {
+			if r.Source != record.FromTraining && len(r.Seconds) > 0 && r.Error == "" {
 				tests = append(tests, r)
 			}
 		}
@@ -129,7 +126,7 @@ const (
 // nodeRows returns the per-node rows of all jobs among the sides, by case, worst first.
 func nodeRows(sides []Side) (rows []NodeRow) {
 	for _, s := range sides {
-		if slices.ContainsFunc(s.Results, func(r record.Result) bool { return r.Source == FromTraining }) {
+		if slices.ContainsFunc(s.Results, func(r record.Result) bool { return r.Source == record.FromTraining }) {
 			rows = append(rows, jobRows(s, testsOf(sides))...)
 		}
 	}
@@ -142,7 +139,7 @@ func jobRows(job Side, tests []record.Result) (rows []NodeRow) {
 	for i := range job.Results {
 		r := &job.Results[i]
 		t := nearestTest(r, tests)
-		if r.Source != FromTraining || t == nil || len(r.Seconds) == 0 {
+		if r.Source != record.FromTraining || t == nil || len(r.Seconds) == 0 {
 			continue
 		}
 		if tested[t] == nil {

@@ -30,7 +30,7 @@ func TestJobByNode(t *testing.T) {
 			test.Hosts, test.RankP50 = append(test.Hosts, host), append(test.RankP50, tested, tested)
 		}
 		job.Results = append(job.Results, record.Result{Op: test.Op, Scope: record.IntraScope, Ranks: 2, Bytes: 1e9, Launch: n,
-			Seconds: []float64{got}, Hosts: []string{host}, Source: FromTraining})
+			Seconds: []float64{got}, Hosts: []string{host}, Source: record.FromTraining})
 	}
 	sides := []Side{{Label: "test", Results: []record.Result{test}}, job}
 	c, err := Compare(sides, CompareOptions{})
@@ -87,7 +87,7 @@ func TestAlgorithmIsOneDifference(t *testing.T) {
 	}
 }
 
-func asJob(r *record.Result) { r.Source = FromTraining }
+func asJob(r *record.Result) { r.Source = record.FromTraining }
 
 // The job has 100 B. A test is identified by its time.
 func TestKnownNearestTests(t *testing.T) {

@@ -8,6 +8,9 @@ import (
 	"busbw/reports/textfmt"
 )
 
+// FromTraining is the Source of records that NCCL Inspector collected in a job.
+const FromTraining = ImportedSource + "NCCL Inspector"
+
 // IsImported reports whether another tool measured r.
 func (r *Result) IsImported() bool { return strings.HasPrefix(r.Source, ImportedSource) }
 

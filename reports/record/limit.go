@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/collectives"
+	"busbw/rdma/naming"
 	"busbw/reports/textfmt"
 )
 
@@ -260,4 +261,17 @@ func (r *Result) maxAllowance(algorithms []string) (factor float64, why string) 
 		}
 	}
 	return factor, why
+}
+
+// IsPortBandwidth reports whether r is a bandwidth test of perftest or busbw link, such as read_bw. It has no busbw.
+func (r *Result) IsPortBandwidth() bool {
+	return r.Scope != PairScope && strings.HasSuffix(r.Op, naming.Bandwidth)
+}
+
+// PortShare returns the bandwidth of such a test divided by the rate of its port. ok is false if either is unknown.
+func (r *Result) PortShare() (share float64, ok bool) {
+	if !r.IsPortBandwidth() || r.Limit == nil || r.Error != "" || len(r.Seconds) == 0 {
+		return 0, false
+	}
+	return float64(r.Bytes) / r.LaunchTime() / 1e9 / r.Limit.GBps, true
 }

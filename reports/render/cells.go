@@ -26,6 +26,9 @@ func formatCells(m *record.Measurement, color bool) cells {
 		algbw: textfmt.OptionalRate(m.Algbw()), busbw: textfmt.OptionalRate(m.Busbw()), limit: textfmt.None,
 		share: textfmt.OptionalPercent(m.Utilization()), predicted: textfmt.None, wrong: textfmt.None,
 	}
+	if m.IsPortBandwidth() && m.IsImported() {
+		c.share = textfmt.OptionalPercent(m.PortShare())
+	}
 	if m.Limit != nil {
 		c.limit = textfmt.Rate(m.Ceiling().GBps)
 	}

@@ -162,8 +162,13 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 	if grids != nil {
 		plans = slices.Insert(plans, 0, grids.page())
 	}
+	hasCharts := len(plans) > 0
+	ports, runs := splitPortGrids(runs)
+	if ports != nil {
+		plans = append(plans, ports.page())
+	}
 	p := &page{
-		Plans: plans, Charts: len(plans) > 0,
+		Plans: plans, Charts: hasCharts,
 		Class: verdictClass(c.Verdict), About: describeRun(results, a), Causes: pageCauses(a), Matrices: pageMatrices(results, a),
 		Accept: pageAcceptances(a.Accepted, a.WorstAcceptance()), Checks: newPageChecks(otherFindings(a)), Runs: runPages(runs),
 		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a),

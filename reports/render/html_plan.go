@@ -18,6 +18,7 @@ type pagePlan struct {
 	Name       string
 	Basis      []headerRow
 	Groups     []planGroup
+	Tables     []*pageTable // without charts
 	IsMeasured bool
 }
 

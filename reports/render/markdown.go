@@ -70,6 +70,10 @@ func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.A
 	if grids != nil {
 		grids.writeMarkdown(b)
 	}
+	ports, runs := splitPortGrids(runs)
+	if ports != nil {
+		ports.writeMarkdown(b)
+	}
 	for _, run := range runs {
 		writeMarkdownRun(b, run)
 	}

@@ -88,7 +88,7 @@ func splitCounts(results []record.Result) [][]*record.Result {
 // belongsInScaling reports whether r is of busbw run or of another benchmark. Acceptances, sweeps and the rest have their own reports.
 func belongsInScaling(r *record.Result) bool {
 	isOfRun := r.Verb == record.RunVerb || r.Verb == "" && r.Scope != record.PairScope && r.Scope != record.DeviceScope
-	return isOfRun && !r.IsPrediction() && r.Source != compare.FromTraining
+	return isOfRun && !r.IsPrediction() && r.Source != record.FromTraining
 }
 
 // needsNoTable reports whether a grid has r, or r moved no data and has no fault.

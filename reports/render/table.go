@@ -19,6 +19,7 @@ func writeTable(b *bytes.Buffer, results []record.Result, term terminal.Terminal
 	hasRatio := false
 	var intervals []string // the interval headings in use
 	grids, runs := splitGrids(results)
+	ports, runs := splitPortGrids(runs)
 	for i, run := range runs {
 		if i > 0 {
 			b.WriteByte('\n')
@@ -65,6 +66,12 @@ func writeTable(b *bytes.Buffer, results []record.Result, term terminal.Terminal
 		}
 		grids.write(b, term)
 	}
+	if ports != nil {
+		if len(runs) > 0 || grids != nil {
+			b.WriteByte('\n')
+		}
+		ports.write(b, term)
+	}
 	return nil
 }
 
@@ -90,6 +97,9 @@ func tableLegend(measurements []record.Measurement, hasRatio bool, intervals []s
 	text += " BUSBW: GB/s."
 	if some(func(m *record.Measurement) bool { return m.Limit != nil }) {
 		text += " SHARE: busbw / ceiling" + ceilingLegend(measurements)
+		if some(func(m *record.Measurement) bool { return m.IsPortBandwidth() && m.IsImported() }) {
+			text += ", or algbw / the port's rate"
+		}
 		if some(func(m *record.Measurement) bool { return m.Limit != nil && m.ReliableLimit() == nil }) {
 			text += " (" + textfmt.None + " where BUSBW is far above a measured ceiling, as for sizes that stay in caches)"
 		}

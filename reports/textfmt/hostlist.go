@@ -18,18 +18,25 @@ const (
 
 const hostSeparators = ", \t\r\n"
 
-var errTooManyHosts = fmt.Errorf("more than %d names", MaxHostlistNames)
+var errTooManyHosts = errors.New("too many names")
 
 // ParseHostlist expands a list in Slurm's notation, such as "rack[1-2]-gpu[08-11,15],login", and drops repeated names.
 // Commas and white space separate names. Numbers are padded to the width of the first of their range. A name in double
 // quotes is taken literally.
 func ParseHostlist(list string) (names []string, err error) {
+	return ParseHostlistUpTo(list, MaxHostlistNames)
+}
+
+// ParseHostlistUpTo is ParseHostlist for at most limit names.
+func ParseHostlistUpTo(list string, limit int) (names []string, err error) {
 	for {
 		if list = strings.TrimLeft(list, hostSeparators); list == "" {
 			return sliceutil.Distinct(names), nil
 		}
 		var more []string
-		if more, list, err = nextHosts(list, MaxHostlistNames-len(names)); err != nil {
+		if more, list, err = nextHosts(list, limit-len(names)); errors.Is(err, errTooManyHosts) {
+			return nil, fmt.Errorf("more than %d names", limit)
+		} else if err != nil {
 			return nil, err
 		}
 		names = append(names, more...)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"busbw/collectives"
-	"busbw/reports/compare"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
@@ -146,7 +145,7 @@ func (n *Job) Finish(s *parser.Sink) {
 func (c *series) result(run string) record.Result {
 	r := record.Result{Run: run, Launch: c.comm, Op: c.op.String(), Engine: record.NCCLEngine,
 		Memory: "cuda", Ranks: c.ranks, Nodes: c.nodes, Groups: 1, Bytes: c.bytes, Aggregate: 1,
-		Mode: record.Pipelined, Source: compare.FromTraining,
+		Mode: record.Pipelined, Source: record.FromTraining,
 		Scope: parser.Scope(c.ranks, c.nodes), Stated: &record.Stated{Iterations: int64(len(c.bySequence))},
 		Config: map[string]string{}}
 	if c.timing != "" {

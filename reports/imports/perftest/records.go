@@ -159,10 +159,11 @@ func (p *test) baseRecord(run string) record.Result {
 // emitRows emits a record for each row, and records the bandwidth of the last one as the NIC's.
 func (p *test) emitRows(base record.Result, w *parser.TestRun) {
 	var last record.Result
-	missingPeak := false
+	missingPeak, wrongUnit := false, ""
 	for _, row := range p.rows {
 		r, noPeak := p.result(base, row)
 		missingPeak = missingPeak || noPeak
+		wrongUnit = cmp.Or(wrongUnit, p.doubtUnit(&r, row))
 		if len(w.Says) < maxRowNotes {
 			if text := p.describeRow(&r, row); text != "" {
 				w.Says = append(w.Says, text)
@@ -170,6 +171,9 @@ func (p *test) emitRows(base record.Result, w *parser.TestRun) {
 		}
 		p.reader.Emit(p.line, &r)
 		last = r
+	}
+	if wrongUnit != "" {
+		w.Notef("%s", wrongUnit)
 	}
 	if missingPeak {
 		w.Notef("peak 0.00 means not measured (duration mode, server side of a send test), so the record has no peak")
@@ -270,7 +274,6 @@ func (p *test) describeRow(r *record.Result, row []token.Number) (text string) {
 	text = fmt.Sprintf("%s %d B: average %s = %s GB/s", r.Op, r.Bytes, inGigabits(gbps), textfmt.PreciseRate(gbps))
 	if p.bidirectional {
 		text += fmt.Sprintf(" per direction, %s in total", inGigabits(2*gbps))
-		gbps *= 2
 	}
 	if p.unitName != "Gb/s" {
 		text += fmt.Sprintf(" (printed: %s %s, in units of 2^20 bytes)", strconv.FormatFloat(avg.Value, 'f', -1, 64), p.unitName)
@@ -278,14 +281,24 @@ func (p *test) describeRow(r *record.Result, row []token.Number) (text string) {
 	if r.Stated.Peak != nil {
 		text += ", peak " + inGigabits(*r.Stated.Peak)
 	}
-	if rate := p.get(row, "MsgRate"); rate.Value > 0 {
-		implied := rate.Value * 1e6 * float64(r.Bytes) / 1e9
-		precise := rate.Value > 1000*rate.Precision() && avg.Value > 100*avg.Precision()
-		if p.unit > 0 && precise && (implied > gbps*1.02 || implied < gbps*0.98) {
-			text += fmt.Sprintf("; but the message rate implies %s, so the header's unit is wrong", inGigabits(implied))
-		}
-	}
 	return text
+}
+
+// doubtUnit returns a note if the message rate of a row contradicts its bandwidth, and otherwise "".
+func (p *test) doubtUnit(r *record.Result, row []token.Number) string {
+	rate, avg := p.get(row, "MsgRate"), p.get(row, "BW average")
+	isPrecise := rate.Value > 1000*rate.Precision() && avg.Value > 100*avg.Precision()
+	if r.Stated.Algbw == nil || p.unit <= 0 || !isPrecise {
+		return ""
+	}
+	gbps, implied := *r.Stated.Algbw, rate.Value*1e6*float64(r.Bytes)/1e9
+	if p.bidirectional {
+		gbps *= 2
+	}
+	if implied <= gbps*1.02 && implied >= gbps*0.98 {
+		return ""
+	}
+	return fmt.Sprintf("at %d B, the message rate implies %s, so the header's unit is wrong", r.Bytes, inGigabits(implied))
 }
 
 // inGigabits formats GB/s as Gb/s, with perftest's two decimals, or more for a low rate.
