@@ -113,7 +113,7 @@ func (c *Conclusion) setSpeed(measurements []record.Measurement) headline {
 		return headline{}
 	}
 	c.Speed, c.Title = speedOf(all), all[0].fastest.title()
-	c.Limit = all[0].limitText(len(all) > 1)
+	c.Limit = cmp.Or(all[0].limitText(len(all) > 1), portShareText(all[0].fastest, ""))
 	return all[0]
 }
 

@@ -59,7 +59,7 @@ func (c *Conclusion) setSpeedOfRuns(results []record.Result, measurements []reco
 	}
 	prefix := commonPrefix(runs)
 	if len(runs) > 1 {
-		c.Limit = limitOfRuns(limited, prefix)
+		c.Limit = cmp.Or(limitOfRuns(limited, prefix), portShareText(fastest, prefix))
 	}
 	parts := sliceutil.Map(tests, func(t *gridTest) speedPart { return t.describe(prefix) })
 	parts = append(parts, describeRuns(sliceutil.Filter(fastest, func(m *record.Measurement) bool {
@@ -142,6 +142,24 @@ func limitOfRuns(runs []*record.Measurement, prefix string) string {
 		return cmp.Or(cmp.Compare(b.RequestedBytes(), a.RequestedBytes()), cmp.Compare(shareA, shareB))
 	})
 	return utilizationText(m, textfmt.Words(m.Op, m.Scope)+runSuffix(m, prefix))
+}
+
+// portShareText compares the slowest of perftest's tests with its port, or returns "". prefix is that of several runs.
+func portShareText(tests []*record.Measurement, prefix string) string {
+	shareOf := func(m *record.Measurement) float64 {
+		share, _ := m.PortShare()
+		return share
+	}
+	rated := sliceutil.Filter(tests, func(m *record.Measurement) bool { return m.IsImported() && shareOf(m) > 0 })
+	if len(rated) == 0 {
+		return ""
+	}
+	m := slices.MinFunc(rated, func(a, b *record.Measurement) int { return cmp.Compare(shareOf(a), shareOf(b)) })
+	subject := textfmt.SanitizeCell(m.Op)
+	if len(rated) > 1 {
+		subject += runSuffix(m, prefix)
+	}
+	return fmt.Sprintf("%s: %s reaches %s", m.Limit, subject, textfmt.Percent(shareOf(m)))
 }
 
 func runName(m *record.Measurement, prefix string) string {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"busbw/rdma/naming"
 	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
@@ -156,13 +155,4 @@ func printable(s string) string {
 		}
 		return c
 	}, s)
-}
-
-// OmitRows keeps Describe from repeating the rows of perftest in words.
-func (t *Text) OmitRows() {
-	for i := range t.Runs {
-		if w := &t.Runs[i]; strings.HasSuffix(w.Op, naming.Bandwidth) || strings.HasSuffix(w.Op, naming.Latency) {
-			w.Says = nil
-		}
-	}
 }

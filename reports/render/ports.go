@@ -107,7 +107,7 @@ func newPortGrid(tests []*record.Result) portGrid {
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		if sliceutil.All(tests, func(r *record.Result) bool { return settings[r][name] == names[name] }) {
-			g.settings = textfmt.Words(g.settings, textfmt.Setting(name, names[name]))
+			g.settings = strings.TrimSpace(g.settings + " " + textfmt.Setting(name, names[name]))
 		} else {
 			addColumn(textfmt.SanitizeCell(name), func(r *record.Result) string { return textfmt.SanitizeCell(settings[r][name]) })
 		}

@@ -9,6 +9,7 @@ import (
 
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
+	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 )
 
@@ -231,7 +232,7 @@ func (h *dumpHost) dump(name string) Dump {
 		h.nics = slices.DeleteFunc(h.nics, func(n dumpNIC) bool { return !n.RDMA })
 	}
 	slices.SortStableFunc(h.gpus, func(a, b dumpGPU) int { return cmp.Compare(a.Index, b.Index) })
-	slices.SortStableFunc(h.nics, func(a, b dumpNIC) int { return compareNatural(a.Name, b.Name) })
+	slices.SortStableFunc(h.nics, func(a, b dumpNIC) int { return textfmt.CompareNatural(a.Name, b.Name) })
 	t := record.Topology{Node: name}
 	var devices []Device
 	for i, g := range h.gpus {

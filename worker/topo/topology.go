@@ -19,6 +19,7 @@ import (
 	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
 // Read builds the topology of a machine from its files and its GPUs.
@@ -122,7 +123,7 @@ func readNICs(root fs.FS, m Machine) (out []record.NIC, virtual int, why string)
 	if len(out) == 0 {
 		out = readInterfaces(root)
 	}
-	slices.SortStableFunc(out, func(a, b record.NIC) int { return compareNatural(a.Name, b.Name) })
+	slices.SortStableFunc(out, func(a, b record.NIC) int { return textfmt.CompareNatural(a.Name, b.Name) })
 	if len(out) > maxNICs {
 		return []record.NIC{}, virtual, fmt.Sprintf("%d NICs; expected at most %d", len(out), maxNICs)
 	}
@@ -181,15 +182,4 @@ func readInterfaces(root fs.FS) []record.NIC {
 		out = append(out, n)
 	}
 	return out
-}
-
-// compareNatural orders names so that mlx5_10 follows mlx5_9.
-func compareNatural(a, b string) int {
-	x, y := strings.TrimRight(a, "0123456789"), strings.TrimRight(b, "0123456789")
-	if c := strings.Compare(x, y); c != 0 {
-		return c
-	}
-	m, _ := strconv.Atoi(a[len(x):])
-	n, _ := strconv.Atoi(b[len(y):])
-	return m - n
 }

@@ -164,7 +164,7 @@ func (p *test) emitRows(base record.Result, w *parser.TestRun) {
 		r, noPeak := p.result(base, row)
 		missingPeak = missingPeak || noPeak
 		wrongUnit = cmp.Or(wrongUnit, p.doubtUnit(&r, row))
-		if len(w.Says) < maxRowNotes {
+		if len(p.rows) <= maxRowNotes {
 			if text := p.describeRow(&r, row); text != "" {
 				w.Says = append(w.Says, text)
 			}
@@ -255,8 +255,8 @@ func (p *test) result(base record.Result, row []token.Number) (r record.Result, 
 	return r, false
 }
 
-// maxRowNotes is the number of rows per run that are also described in words.
-const maxRowNotes = 24
+// maxRowNotes is the most rows of a test that are also described in words. Those of all sizes (-a) are left to their table.
+const maxRowNotes = 8
 
 // describeRow describes a row in common units, or returns "" if it has no result.
 func (p *test) describeRow(r *record.Result, row []token.Number) (text string) {
