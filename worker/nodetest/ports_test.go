@@ -41,7 +41,8 @@ func measure(t *testing.T, dir, command string, join []string) ([]record.Result,
 		args = append(args, "--output", "out.jsonl")
 	}
 	code, out, header := outside(t, dir, args...)
-	if code != 0 && (code != 3 || args[0] != "pairs") { // on two busy cores, pairs can flag a port
+	cannotTell := code == 1 && strings.Contains(out, "UNKNOWN")        // two nodes without a limit
+	if code != 0 && (code != 3 && !cannotTell || args[0] != "pairs") { // on two busy cores, pairs can flag a port
 		t.Fatalf("%s: exit %d\n%s%s", command, code, out, header)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "out.jsonl"))

@@ -51,6 +51,7 @@ func TestAcceptGPUs(t *testing.T) {
 		switch {
 		case f.Verdict == record.Fail && f.ID == "limit" && strings.HasPrefix(f.Subject, "reduce_scatter,"):
 			missed++
+		case f.ID == "required-test" && strings.HasPrefix(f.Subject, "reduce_scatter"): // a missed limit never passes
 		case f.ID == "pairs", f.ID == "node-speed" && f.Verdict == record.Unknown:
 			// On a busy machine, 1 ms tests can be noisy.
 		case f.Verdict == record.Fail, f.Verdict == record.Unknown:

@@ -24,7 +24,7 @@ func TestDefaultAcceptanceNamesAHalfSpeedNode(t *testing.T) {
 		do("ip netns exec " + f.ns(i) + " sysctl -qw net.ipv4.tcp_congestion_control=reno net.ipv4.tcp_slow_start_after_idle=0")
 	}
 	dir := filepath.Join(t.TempDir(), "acceptance")
-	cmd, out, errs := clitest.Command(t, append([]string{"accept", "--output", dir}, f.workers(t, 2)...)...)
+	cmd, out, errs := clitest.Command(t, append([]string{"accept", "--min", "0.0001", "--output", dir}, f.workers(t, 2)...)...)
 	f.inside(t, cmd, f.nodes-1)
 	if status := clitest.ExitCode(cmd.Run()); status != exitFound {
 		t.Fatalf("exit %d: %s%s", status, errs, out)

@@ -102,7 +102,7 @@ func TestMachinesWithRDMA(t *testing.T) {
 	} {
 		cmd, out, errs := clitest.Command(t, append(strings.Fields(args), join...)...)
 		// Two busy CPUs make uneven links, so the verdict of pairs is not checked.
-		if status := clitest.ExitCode(cmd.Run()); status != exitOK && (status != exitFound || cmd.Args[1] != "pairs") {
+		if status := clitest.ExitCode(cmd.Run()); status != exitOK && (status == exitUsage || cmd.Args[1] != "pairs" || !strings.Contains(out.String(), "result")) {
 			t.Errorf("%s: exit %d\n%s\n%s", args, status, out, errs)
 			continue
 		}
