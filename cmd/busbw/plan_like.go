@@ -62,12 +62,11 @@ func (f *planFlags) takeInputs(args []string) (descriptions []string) {
 // isDescription reports whether a file parses as a description. So that its errors are shown, one with YAML's suffix counts too, and
 // so does a pipe, which can be read only once.
 func isDescription(name string) bool {
-	info, err := os.Stat(name)
-	if slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(name)) || err == nil && !info.IsDir() && !info.Mode().IsRegular() {
+	if info, err := os.Stat(name); err == nil && !info.IsDir() && !info.Mode().IsRegular() {
 		return true
 	}
-	_, err = readDescription(name)
-	return err == nil
+	_, err := readDescription(name)
+	return err == nil || slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(name)) && !hasResults(name)
 }
 
 // writeAlternatives names each table that the plan has not extended, with the command that does. Commands are not wrapped.
