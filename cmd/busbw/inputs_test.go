@@ -201,6 +201,7 @@ func TestReportRecognizesEachInput(t *testing.T) {
 	for name, text := range map[string]string{
 		"a.log": logPassed, "pairs.txt": string(table), "up.txt": portOutput("Active", "LinkUp"), "down.txt": portOutput("Down", "Polling"),
 		"empty.txt": "", "nccl.log": "a:7:8 [0] NCCL INFO Bootstrap : Using eth0:10.0.0.1<0>\n",
+		"job.env":     "export NCCL_MIN_CTAS=2\nexport NCCL_P2P_LEVEL=5\n",
 		"mixed/a.log": logPassed, "mixed/down.txt": portOutput("Down", "Polling"),
 		"deep/up.txt": portOutput("Active", "LinkUp"), "deep/x/y/a.log": logHeader,
 		"packed/gpu1.txt": portOutput("Active", "LinkUp"), "packed/gpu2.zip": "PK\x03\x04 and so on",
@@ -220,6 +221,7 @@ func TestReportRecognizesEachInput(t *testing.T) {
 		{"report a.log down.txt", exitFound, "all inputs: FAIL: see the tool output"},
 		{"report pairs.txt up.txt", exitFound, "all inputs: FAIL: see the pair tables"},
 		{"report a.log nccl.log", exitOK, "nccl.log (no results)"},
+		{"report a.log job.env", exitOK, "job.env (no results)"},
 		{"report --format json a.log down.txt", exitUsage, "one kind"},
 		{"report --format csv pairs.txt", exitUsage, "junit"},
 		{"report --min 45 up.txt", exitUsage, "pairs of nodes"},

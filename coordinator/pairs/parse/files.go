@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/imports"
@@ -62,14 +63,34 @@ func Files(name string, files []textio.Source) (*Input, error) {
 	return g.Input(name)
 }
 
-// ReadTables parses a file that is known to hold no test of a benchmark.
+// ReadTables parses a file of unknown content that holds no test of a benchmark.
 func (g *Collector) ReadTables(file textio.Source) error {
 	return g.read(file, func(_ string, text *textio.Text) error {
 		if start := text.Peek(headBytes); isLog(start) && !gpuMatrixMarker.Match(start) {
 			return ErrNoTable
 		}
-		return g.readTables(text)
+		tables, notes, err := Read(text)
+		if err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(tables, isEvidentTable) {
+			return ErrNoTable
+		}
+		g.tables, g.notes = append(g.tables, tables...), append(g.notes, notes...)
+		return nil
 	})
+}
+
+// isEvidentTable reports whether a table is more than lines of two words and a number, such as "export NCCL_MIN_CTAS=2". It must state
+// a unit, number its nodes, or have at least as many pairs as nodes.
+func isEvidentTable(t *pairs.Table) bool {
+	type pair struct{ low, high int }
+	measured := map[pair]bool{}
+	for _, s := range t.Bandwidth {
+		measured[pair{min(s.A, s.B), max(s.A, s.B)}] = true
+	}
+	isNumbered := sliceutil.All(t.Nodes, func(node string) bool { return strings.ContainsAny(node, "0123456789") })
+	return !t.Unitless || isNumbered || len(measured) >= len(t.Nodes)
 }
 
 // AddLog adds a results file or a log that has been parsed.
