@@ -46,7 +46,7 @@ type ncclJSONConfig struct {
 	MinBytes   int64        `json:"minimum_bytes"`
 	MaxBytes   int64        `json:"maximum_bytes"`
 	Warmup     int          `json:"warmup_iters"`
-	Iterations int64        `json:"iterations"`
+	Iterations int64        `json:"iterations,omitempty"`
 	Aggregate  int          `json:"aggregated_iterations"`
 	Validation int          `json:"validation"`
 	Graph      int          `json:"graph"`
@@ -68,7 +68,7 @@ type ncclJSONRow struct {
 	OutPerIter *iterationStats `json:"out_of_place_per_iter,omitempty"`
 	In         *ncclJSONHalf   `json:"in_place"`
 	InPerIter  *iterationStats `json:"in_place_per_iter,omitempty"`
-	Iterations int64           `json:"actual_iterations"`
+	Iterations int64           `json:"actual_iterations,omitempty"`
 	Experiment string          `json:"experiment_name"`
 }
 

@@ -44,9 +44,13 @@ func (t NCCLTest) writeHeader(b *bytes.Buffer, sizes []int64) {
 	m := t.typical()
 	fmt.Fprintf(b, "# Collective test starting: %s\n", t.title())
 	threads, gpus := threadsAndGPUs(m)
+	iterations := ""
+	if n := m.Iterations(); n > 0 {
+		iterations = fmt.Sprintf("iters: %d ", n)
+	}
 	fmt.Fprintf(b, "# nThread %d nGpus %d minBytes %d maxBytes %d step: %s "+
-		"warmup iters: %d iters: %d agg iters: %d validation: %d graph: %d unalign: %d\n",
-		threads, gpus, sizes[0], sizes[len(sizes)-1], stepText(sizes), m.Warmup, m.Iterations(), max(m.Aggregate, 1),
+		"warmup iters: %d %sagg iters: %d validation: %d graph: %d unalign: %d\n",
+		threads, gpus, sizes[0], sizes[len(sizes)-1], stepText(sizes), m.Warmup, iterations, max(m.Aggregate, 1),
 		validationIterations(t.measurements), m.GraphLaunches, m.Unalign)
 	fmt.Fprintln(b, t.origin())
 	t.writeTiming(b)
