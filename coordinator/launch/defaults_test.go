@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -112,11 +113,11 @@ func TestConfLinesAreReadAsNCCLReadsThem(t *testing.T) {
 		}
 		var listed []settings.FileSetting
 		if want != "" {
-			listed = []settings.FileSetting{{Name: name, Value: want, File: path}}
+			listed = []settings.FileSetting{{Name: name, Value: want, File: path, Unused: true}}
 		}
 		p := Spec{NCCL: map[string]string{"NCCL_CONF_FILE": path}}
-		if err := p.ApplyDefaults(nil, ""); err != nil || p.NCCL[name] != want || fmt.Sprint(p.Files) != fmt.Sprint(listed) {
-			t.Errorf("%q: NCCL gets %q, and %q is listed (%v); want %q", text, p.NCCL, p.Files, err, want)
+		if err := p.ApplyDefaults(nil, ""); err != nil || p.NCCL[name] != want || !slices.Equal(p.Files, listed) {
+			t.Errorf("%q: NCCL gets %q, and %v is listed (%v); want %q", text, p.NCCL, p.Files, err, want)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"errors"
 	"maps"
 	"path"
 	"strings"
@@ -73,9 +74,17 @@ func TestChecksReadTheFilesOfTheJob(t *testing.T) {
 		if got := warned(Run(t.Context(), n, Options{Settings: c.env})); got != c.want {
 			t.Errorf("%s: warnings of %q, expected %q", what, got, c.want)
 		}
-		found, tree := expectReplay(t, n, Options{Settings: c.env})
-		if expectNothingPlanted(t, found, tree); (warned(found) == "") != (c.want == "") {
-			t.Errorf("%s: the recording has warnings of %q", what, warned(found))
+		if testing.Short() && c.env != nil {
+			continue
+		}
+		found, tree, gap := recordNode(t.Context(), n, Options{Settings: c.env})
+		copied, inputs, err := ReadRoot("", unpackTree(t, tree))
+		if err = errors.Join(gap, err); err != nil {
+			t.Fatal(err)
+		}
+		expectNothingPlanted(t, found, tree)
+		if got := warned(Run(t.Context(), copied, inputs)); got != warned(found) || (got == "") != (c.want == "") {
+			t.Errorf("%s: the recording has warnings of %q, and its replay of %q", what, warned(found), got)
 		}
 	}
 }

@@ -228,7 +228,7 @@ func (s *snapshot) putNCCLFiles(files *recording.Recorder, env map[string]string
 	if env[ncclenv.TopoFileName] != "" {
 		recorded[ncclenv.TopoFileName] = usersTopoFile
 	}
-	if declared := s.Tree(env).Declared; len(declared) > 0 {
+	if declared := s.Tree(env).Declared; declared != nil {
 		replayed := node.Node{Root: files, Home: node.CopyHome}
 		files.Put(ncclenv.PathIn(cmp.Or(replayed.TopologyFile(recorded), topo.DefaultTopologyFile)), topologyXML(declared))
 	}

@@ -37,6 +37,9 @@ func readTopologyFile(root fs.FS, file string) map[string][]string {
 		return nil
 	}
 	defer f.Close()
+	if info, err := f.Stat(); err != nil || info.IsDir() {
+		return nil
+	}
 	system, _ := decodeXML(f) // of invalid XML, keep what was parsed
 	out := map[string][]string{}
 	var walk func(e *element, above []string)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -37,6 +38,8 @@ func TestMain(m *testing.M) {
 type machine struct {
 	*testing.T
 	dir string // for LD_LIBRARY_PATH
+
+	launcher []string // the words before each command; may be nil
 }
 
 // skipShort leaves a test to make test-nccl. With -short, only the newest release is installed.
@@ -149,6 +152,10 @@ func (m machine) busbw(line string, more ...string) outcome {
 	cmd, stdout, stderr := clitest.Command(m.T, slices.Concat(words[verb:verb+1], defaults, words[verb+1:], more)...)
 	cmd.Env = slices.DeleteFunc(cmd.Env, func(v string) bool { return strings.HasPrefix(v, "NCCL_") })
 	cmd.Env = slices.Concat(cmd.Env, []string{"LD_LIBRARY_PATH=" + m.dir}, words[:verb])
+	if m.launcher != nil {
+		launched := exec.Command(m.launcher[0], slices.Concat(m.launcher[1:], cmd.Args)...)
+		cmd.Path, cmd.Args = launched.Path, launched.Args
+	}
 	status := clitest.ExitCode(cmd.Run())
 	return outcome{dir: cmd.Dir, stdout: stdout.String(), all: stdout.String() + stderr.String(), status: status}
 }

@@ -1,6 +1,7 @@
 package realtest
 
 import (
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -85,5 +86,22 @@ func TestUsersConfFile(t *testing.T) {
 	r := m.measure(1, "HOME="+m.path("home")+" NCCL_PROTO=LL128 NCCL_ALGO= run --local 1x2 --scope global --op all_reduce --sizes 1M")[0]
 	if want := (choice{"Ring", "LL128", "2"}); choiceOf(r) != want || len(r.Defaults) != 1 {
 		t.Errorf("NCCL chose %v, expected %v; defaults %+v", choiceOf(r), want, r.Defaults)
+	}
+}
+
+// NCCL always reads /etc/nccl.conf. It takes an empty NCCL_NET for the name of a network, and then fails.
+func TestUnsetsAVariableOfTheSystemFile(t *testing.T) {
+	m := newMachine(t, newest)
+	clitest.WriteFile(t, m.path("etc/nccl.conf"), "NCCL_NET=None\nNCCL_ALGO=Tree\nNCCL_MAX_CTAS=2\n")
+	inOwnEtc := []string{"unshare", "--mount", "sh", "-c", `mount -t overlay overlay -o "lowerdir=$0:/etc" /etc && exec "$@"`, m.path("etc")}
+	if out, err := exec.Command(inOwnEtc[0], append(inOwnEtc[1:], "true")...).CombinedOutput(); err != nil {
+		t.Skipf("a private /etc needs root: %v: %s", err, out)
+	}
+	m.launcher = inOwnEtc
+	for _, layout := range []string{"", " -t 2"} {
+		r := m.measure(1, "NCCL_NET= NCCL_ALGO= run --local 1x2 --scope global --op all_reduce --sizes 1M"+layout)[0]
+		if got := choiceOf(r); got.algorithm != "Ring" || got.channels != "2" || r.Config["NCCL_MAX_CTAS"] != "2" {
+			t.Errorf("NCCL chose %v with %v", got, r.Config)
+		}
 	}
 }
