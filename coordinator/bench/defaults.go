@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
@@ -19,6 +20,7 @@ type nodeDefaults struct {
 // Bounds on the variables that nodes report.
 const (
 	maxDefaultLen   = 1000  // bytes of a name, value or source
+	maxNoteLen      = 200   // bytes of a note
 	maxDefaultCount = 10000 // distinct values of all nodes
 )
 
@@ -40,10 +42,26 @@ func (b *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
 			d.nccl = append(d.nccl, v)
 		}
 	}
+	b.noteBlanksInHCAList()
 	if slices.Equal(b.req.Engines, []string{record.NCCLEngine}) {
 		return d.nccl.Lines(hosts)
 	}
 	return all.Lines(hosts)
+}
+
+// noteBlanksInHCAList warns if NCCL gets a list of devices of which it matches only a part. A runner warns only when it opens ports.
+func (b *Bench) noteBlanksInHCAList() {
+	lists := []string{b.req.NCCL[ncclenv.HCAName]}
+	for _, s := range b.defaults.nccl {
+		if s.Name == ncclenv.HCAName {
+			lists = append(lists, s.Value)
+		}
+	}
+	for _, value := range lists {
+		if list, _ := ncclenv.ParseHCAList(value); list.WithBlanks != nil { // NCCL judges an invalid one
+			b.notes = textfmt.AppendUnique(b.notes, textfmt.Clean(list.BlanksWarning(), maxNoteLen))
+		}
+	}
 }
 
 // groupByValue returns each distinct setting of the nodes, with the nodes that have it.

@@ -47,3 +47,17 @@ func TestDefaultsOfManyNodes(t *testing.T) {
 		t.Errorf("each result has %d entries", len(res.Defaults))
 	}
 }
+
+func TestWarnsOfBlanksInTheListOfDevices(t *testing.T) {
+	const name, blanks = "NCCL_IB_HCA", "mlx5_0, mlx5_1"
+	inFile := []launch.OpenReply{{Files: []settings.FileSetting{{Name: name, Value: blanks, File: "/etc/nccl.conf"}}}}
+	for value, want := range map[string]int{"(none)": 1, blanks: 1, "mlx5_0,mlx5_1": 0} {
+		b := Bench{Nodes: make([]launch.Node, 1), req: &Request{Engines: []string{record.NCCLEngine}, NCCL: map[string]string{}}}
+		if value != "(none)" {
+			b.req.NCCL[name] = value
+		}
+		if b.collectDefaults(inFile); len(b.notes) != want {
+			t.Errorf("with %s for the job: notes %q", value, b.notes)
+		}
+	}
+}

@@ -72,6 +72,11 @@ func TestNVLSIsOffOnlyIfNCCLConfOfAllNodesSaysSo(t *testing.T) {
 	off := record.NodeSetting{Name: "NCCL_NVLS_ENABLE", Value: "0", From: "/etc/nccl.conf"}
 	onOne := off
 	onOne.Nodes = []int{1}
-	expectThat(t, "all nodes, and one", "true false",
-		excludesNVLS(&record.Result{Defaults: record.NodeSettings{off}}), excludesNVLS(&record.Result{Defaults: record.NodeSettings{onOne}}))
+	ringsOnOne := record.NodeSetting{Name: "NCCL_ALGO", Value: "Ring", From: off.From, Nodes: onOne.Nodes}
+	excludes := func(s record.NodeSetting) bool {
+		r := &record.Result{Engine: record.NCCLEngine, Hosts: []string{"a", "b"}, Defaults: record.NodeSettings{s}}
+		r.MergeDefaults()
+		return excludesNVLS(r)
+	}
+	expectThat(t, "all nodes, and one", "true false false", excludes(off), excludes(onOne), excludes(ringsOnOne))
 }

@@ -179,6 +179,15 @@ var causes = []*Cause{
 			`|Failed to bind NVLink SHARP)`),
 		"multicast over the NVSwitches (NVLS) could not be set up",
 		"reset the GPUs and restart the fabric manager, which in an NVL72 rack runs in the switches; NCCL_NVLS_ENABLE=0 runs without it"),
+	cause(findingid.GPUFabric, record.Fail, lazyregexp.New(`(MNNVL) \(cliqueSize \d+\) is available but not working`),
+		"the GPUs are in an NVLink domain, but cannot share memory between nodes: IMEX is not set up",
+		"start nvidia-imex, and give the job a channel in /dev/nvidia-caps-imex-channels; NCCL_MNNVL_ENABLE=0 runs without it"),
+	cause(findingid.GPUNVLink, record.Fail, lazyregexp.New(`P2P is disabled between NVLINK connected (GPUs \d+ and \d+)`),
+		"NVLink connects these GPUs, but the driver allows no peer access between them",
+		"run busbw check on that node, and look at its NVLinks and the fabric manager; then reset the GPUs"),
+	cause(findingid.NCCLNetwork, record.Fail, lazyregexp.New(`Failed to initialize any (NET plugin)`),
+		"no network could be started, or none with the name in NCCL_NET",
+		"correct or unset NCCL_NET, also in nccl.conf; with NCCL_DEBUG=INFO, the lines before this one tell why each network failed"),
 	cause(findingid.GPUDirect, record.Fail, badRegistration,
 		"memory registration failed, and not because of a limit: usually GPU memory that the RDMA driver cannot access",
 		"load nvidia_peermem, and use a GPU driver that matches NCCL and CUDA; NCCL_NET_GDR_LEVEL=LOC shows whether that is the cause"),
@@ -230,7 +239,7 @@ var mayHaveCause = lazyregexp.AnyWord(
 	"governor", "could not read", "ibpanic", "ib devices", "hcas found", "nvidia-smi has", "nvml", "no devices were",
 	"inforom", "connect ", "wrong type", "nvls", "nvlink sharp", "open device", "health system", "async ", "remote peer",
 	"net/ofi", "allocate mr", "failed to create", "failed to register", "remote=", "number of gpus",
-	"rail/plane", "same gpu", "socket type", "multicast.cc",
+	"rail/plane", "same gpu", "socket type", "multicast.cc", "cliquesize", "p2p is disabled", "any net plugin",
 )
 
 // allocatingVerb matches the calls of libibverbs that lock memory.

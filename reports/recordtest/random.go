@@ -54,7 +54,6 @@ func Random(r *rand.Rand) record.Result {
 		res.PortFaults[i].Node = i % 3
 	}
 	res.UpgradeTiming() // as reading does
-	res.MergeDefaults()
 	if res.Split != nil {
 		res.Nodes = max(res.Nodes, 1)
 		res.Split = &record.Split{Rule: "AND 0x7", Nodes: res.Nodes}
@@ -66,6 +65,7 @@ func Random(r *rand.Rand) record.Result {
 		*res.Staged = min(*res.Staged, 1)
 	}
 	res.UpgradeTiming() // as readers do
+	res.MergeDefaults()
 	return res
 }
 
