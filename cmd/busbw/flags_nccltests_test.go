@@ -116,6 +116,7 @@ func TestNCCLTestsRefusals(t *testing.T) {
 		"--op mulsum":                           "scalar factor",
 		"-R 1":                                  "--engine nccl",
 		"-x 2":                                  "--engine nccl",
+		"-x 3 --engine nccl":                    "to 2",
 		"-G 2 -y 1":                             "default stream",
 		"-G 2 -z 2":                             "cannot wait",
 		"-a 4":                                  "expected 0 to 3",
@@ -133,6 +134,19 @@ func TestNCCLTestsRefusals(t *testing.T) {
 	} {
 		if _, err := parseRun(line); !errors.As(err, new(usageError)) || !strings.Contains(err.Error(), reason) {
 			t.Errorf("%s: %v; want a usage error with %q", line, err, reason)
+		}
+	}
+}
+
+func TestSplitOfProcessesWithSeveralGPUs(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{"--split MOD2 -g 4": true, "--split MOD2 -t 4": true, "--split MOD2 -g 1": false, "-g 4": false} {
+		f, err := parseRun(line)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Contains(strings.Join(f.Request.Notes, "\n"), "divides processes"); got != want {
+			t.Errorf("%s: notes %q", line, f.Request.Notes)
 		}
 	}
 }
