@@ -1,8 +1,8 @@
 package check
 
 import (
-	"fmt"
 	"errors"
+	"fmt"
 	"maps"
 	"path"
 	"strings"

@@ -93,7 +93,7 @@ func TestBothCommandsExplainRealErrors(t *testing.T) {
 					continue
 				}
 				t.Run(c.name, func(t *testing.T) {
-					file, status := machine{t, dir}.jobLog(strings.Replace(c.script, "JOB", job, 1), c.rdma)
+					file, status := machine{T: t, dir: dir}.jobLog(strings.Replace(c.script, "JOB", job, 1), c.rdma)
 					expectCause(t, file, status, c.id, c.says)
 				})
 			}
