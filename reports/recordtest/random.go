@@ -66,6 +66,9 @@ func Random(r *rand.Rand) record.Result {
 	}
 	res.UpgradeTiming() // as readers do
 	res.MergeDefaults()
+	if len(res.Config) == 0 { // a file does not tell an empty map from none
+		res.Config, res.Defaults = nil, nil
+	}
 	return res
 }
 

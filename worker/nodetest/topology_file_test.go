@@ -58,11 +58,11 @@ func TestTopologyFileOfTheCommand(t *testing.T) {
 		join := startWith(t, []string{"--trusted-dirs", c.trusted}, reorderedPair(c.conf)...)
 		dir := t.TempDir()
 		ask := func(line string) (code int, output string) {
-			code, out, errs := outsideWith(t, dir, env, slices.Concat(strings.Fields(line+" --nodes 2"), join)...)
+			code, out, errs := outsideWith(t, dir, env, slices.Concat(strings.Fields(line), join)...)
 			return code, out + errs
 		}
 		for line, sign := range map[string]string{
-			"topo": record.PathPIX + " ", "check --watch 0s": "", shortRun + " --output out.jsonl": "mlx5_ib2",
+			"topo": record.PathPIX + " ", "check --nodes 2 --watch 0s": "", shortRun + " --nodes 2 --output out.jsonl": "mlx5_ib2",
 		} {
 			code, output := ask(line)
 			if code != 0 || strings.Contains(output, "--trusted-dirs none") == c.counts || c.counts && !strings.Contains(output, sign) {
@@ -73,7 +73,7 @@ func TestTopologyFileOfTheCommand(t *testing.T) {
 		if err != nil || strings.Contains(string(stored), `"NCCL_TOPO_FILE":"`+vendorsFile) != c.counts {
 			t.Errorf("%s: %v\n%s", c.name, err, stored)
 		}
-		if code, output := ask("run --engine nccl --op all_reduce --scope global --sizes 1K -n 2 -w 1"); (code == 0) != c.counts {
+		if code, output := ask("run --nodes 2 --engine nccl --op all_reduce --scope global --sizes 1K -n 2 -w 1"); (code == 0) != c.counts {
 			t.Errorf("%s: on NCCL: exit %d\n%s", c.name, code, output)
 		}
 	}
