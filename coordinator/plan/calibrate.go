@@ -77,13 +77,8 @@ func (t *timedPoint) key() caseKey {
 // ErrNoMeasurements means that no result can be used for calibration.
 var ErrNoMeasurements = errors.New("nothing to calibrate from")
 
-// Calibrate returns a machine whose paths are fitted to results. layout describes the cluster to predict for; if it
-// is nil, the measured one is used.
-func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
-	return calibrate(newSample(results, record.NativeEngine, nil), layout, layout)
-}
-
-// calibrate is Calibrate for a layout that may be another than described, the description of the measured cluster.
+// calibrate returns a machine whose paths are fitted to a sample. layout describes the cluster to predict for; if it is nil,
+// the measured one is used. It may be another than described, the description of the measured cluster.
 func calibrate(s *sample, layout, described *Cluster) (*Machine, error) {
 	m := &Measured{minBytes: map[string]int64{}, maxBytes: map[string]int64{}, errorFactors: map[string]Range{}, times: map[caseKey]Range{}}
 	m.Skipped = slices.Clone(s.skipped)

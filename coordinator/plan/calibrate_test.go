@@ -297,3 +297,8 @@ func TestExtremesKeepAnOutlier(t *testing.T) {
 		t.Errorf("%d figures are kept; want few, with the slow one", len(got))
 	}
 }
+
+// Calibrate fits a machine to results of the native engine.
+func Calibrate(results []record.Result, layout *Cluster) (*Machine, error) {
+	return calibrate(newSample(results, record.NativeEngine, nil), layout, layout)
+}

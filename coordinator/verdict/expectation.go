@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
 	"busbw/reports/conclusion"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -128,7 +127,7 @@ func adviseUnjudged(c *conclusion.Conclusion, results []record.Result, limits Li
 func isLarge(r *record.Result) bool { return r.NominalBytes() >= minLimitBytes }
 
 func isPortTest(r *record.Result) bool {
-	return !usesNCCL(r) && strings.HasSuffix(r.Op, naming.Bandwidth)
+	return !usesNCCL(r) && r.IsPortBandwidth()
 }
 
 // expect returns the expectation for tests on the same GPUs. p may be nil.
@@ -136,10 +135,7 @@ func expect(results []record.Result, p *profile.Profile, files []string) expecta
 	r := slices.MaxFunc(results, func(a, b record.Result) int { return cmp.Compare(a.Bytes, b.Bytes) })
 	switch {
 	case isPortTest(&r):
-		next := conclusion.NextCheck + "  # on both nodes: it shows the rates of the ports and their slots"
-		if slices.ContainsFunc(results, func(r record.Result) bool { return r.Op == naming.WriteBandwidth }) {
-			next = reportAgain(files, "--network", "1xGBPS") // only that test has a limit
-		}
+		next := reportAgain(files, "--network", "1xGBPS")
 		return expectation{"depends on the rate of the port, which the log does not show (50 GB/s is 400 Gb/s)", next, undecided}
 	case r.Ranks == 1:
 		return expectation{"no bandwidth: one rank moves no data between GPUs",
