@@ -18,7 +18,7 @@ import (
 func statedLimits() [][3]string {
 	return [][3]string{
 		{"reports/textio", "a compressed file", "beyond {freeUnpacked B}, it may expand to {maxRatio} times its size"},
-		{"reports/textio", "a directory", "{maxListed} files"},
+		{"reports/inputs", "a directory", "{maxFiles} files"},
 		{"coordinator/document", "any YAML", "{maxDepth} levels of nesting; {maxKeys} keys in a mapping; {maxKeyBytes} bytes in a key; " +
 			"{maxTokens} keys, values and punctuation marks; no aliases"},
 		{"cmd/busbw", "a worker's settings", "{maxConfig B}"},
@@ -27,7 +27,6 @@ func statedLimits() [][3]string {
 		{"coordinator/plan", "a cluster description", "{maxYAML B}"},
 		{"coordinator/plan", "a plan", "{maxNodes} GPUs; {maxPerNode} in a node"},
 		{"coordinator/profile", "a profile", "{maxProfile B}; {maxLimits} limits"},
-		{"cmd/busbw", "a report for `profile learn`", "{maxReportBytes B}"},
 		{"coordinator/settings", "a sweep's matrix", "{maxMatrix B}; {maxVariants} settings besides the baseline; " +
 			"{maxAxis} values of a variable"},
 		{"coordinator/settings", "a job script or settings file", "{maxScriptBytes B}; as shell, {maxShellText B} and {maxSteps} statements to follow"},
@@ -36,7 +35,7 @@ func statedLimits() [][3]string {
 		{"coordinator/cluster", "ranks of a node", "{MaxRanks}"},
 		{"coordinator/pairs", "a pair table", "{MaxNodes} nodes; {MaxRails} rails; {MaxSamples} values"},
 		{"coordinator/pairs/parse", "a row of a pair table", "{maxBandwidthColumns} bandwidths"},
-		{"coordinator/pairs/parse", "a file for `pairs --from`", "{maxText B}; as JSON, {maxJSON B} and {maxKeys} different keys"},
+		{"coordinator/pairs/parse", "a file with pair tables", "{maxText B}; as JSON, {maxJSON B} and {maxKeys} different keys"},
 		{"coordinator/cables", "`cables.csv`", "{MaxFileBytes B}; {MaxCables} cables"},
 		{"coordinator/measure", "`--leaves`", "{maxLeavesBytes B}"},
 		{"worker/capture/section", "a file for `check`, `topo` or `map --from`", "{MaxBytes B}; {maxUnchecked B} if it does not compress"},
@@ -47,7 +46,9 @@ func statedLimits() [][3]string {
 		{"reports/store", "JSON of `check`, `topo` or `accept`", "{maxAttachmentBytes B}; {maxFindings} findings"},
 		{"reports/imports/parser", "one test in a benchmark log", "{MaxRows} rows; {MaxRanks} ranks; {MaxHosts} hosts"},
 		{"reports/imports", "a line of a benchmark log", "{maxLine B}; the rest is ignored"},
-		{"reports/inputs", "a directory for `report`", "{maxReportFiles} results files; or {maxLogFiles} logs, with the records of one results file"},
+		{"reports/store", "a log, or all logs of a directory", "{maxRecords} records; `-o` stores more, but gives no verdict"},
+		{"cmd/busbw", "a directory for `report`", "{maxReportFiles} results files"},
+		{"reports/inputs", "a pair table or tool output in a pipe to `report`", "{maxReplayBytes B}"},
 	}
 }
 

@@ -227,8 +227,8 @@ func TestPlanRefusesLogsWithoutRows(t *testing.T) {
 
 func TestPlanTakesFilesAfterLike(t *testing.T) {
 	logs := treeLogs(t)[:3]
-	want, _, _ := planned(t, "--like", strings.Join(logs, ","), "--format", "csv")
-	if got, code, err := planned(t, append([]string{"--format", "csv", "--like"}, logs...)...); code != exitOK || got != want {
+	want, _, _ := planned(t, "--like", strings.Join(logs, ","), "--format", "sheet")
+	if got, code, err := planned(t, append([]string{"--format", "sheet", "--like"}, logs...)...); code != exitOK || got != want {
 		t.Errorf("exit %d, %v:\n%s\nexpected\n%s", code, err, got, want)
 	}
 }
