@@ -122,7 +122,7 @@ func testRunsWhereNCCLRuns(t *testing.T) {
 	var machines []*Machine
 	for n := range 2 {
 		m := New(storageServer("200 Gb/sec (2X NDR)"), n+1)
-		m.CUDA = append(m.CUDA, "FAKENCCL_IB=1")               // whatever the settings say, so that every result has the ports' ceiling
+		m.CUDA = append(m.CUDA, "FAKENCCL_IB=1")               // even with NCCL_IB_DISABLE, as through a plugin
 		m.Put(m.Port("mlx5_0")+"/counters/link_downed", "255") // a saturated counter is in every result
 		machines = append(machines, m)
 	}
@@ -147,14 +147,19 @@ func testRunsWhereNCCLRuns(t *testing.T) {
 	}
 	putOnNodes("etc/fakeverbs.fault", "open crash\n")
 	s.enter(run+engine, 1)
-	for _, c := range []struct{ line, conf string }{
-		{run + " --as all_reduce_perf", ""}, {"NCCL_IB_DISABLE=1" + run + engine, ""}, {run + engine, "NCCL_NET=Socket\n"},
+	for _, c := range []struct {
+		line, conf string
+		ceiling    *record.Limit
+	}{
+		{run + " --as all_reduce_perf", "", usual.Limit},
+		{"NCCL_IB_DISABLE=1" + run + engine, "", usual.Limit},
+		{run + engine, "NCCL_NET=Socket\n", nil}, // bond0 has no known speed
 	} {
 		putOnNodes("etc/nccl.conf", c.conf)
 		_, r := measure(c.line)
 		isDown := func(c record.Counter) bool { return c.Name == "link_downed" && c.Saturated }
-		if !reflect.DeepEqual(r.Limit, usual.Limit) || !slices.ContainsFunc(r.Counters, isDown) {
-			t.Errorf("%+v: ceiling %+v, expected %+v; counters %+v", c, r.Limit, usual.Limit, r.Counters)
+		if !reflect.DeepEqual(r.Limit, c.ceiling) || !slices.ContainsFunc(r.Counters, isDown) {
+			t.Errorf("%+v: ceiling %+v, counters %+v", c, r.Limit, r.Counters)
 		}
 	}
 }
