@@ -58,7 +58,8 @@ func checkCommand() *cobra.Command {
 		Long: `Check RDMA ports, PCIe, GPUs, GPUDirect and host settings. The source is this machine, a copy of
 another machine's files (--root), a cluster (--ssh or --join), or the saved output of other
 programs (--from). The checks change nothing. ACS and a restricted kernel log are "unknown" without
-root or --sudo. The exit status is 3 if a check fails. It is 1 if none fails, but a node is unverified.
+root or --sudo. The exit status is 3 if a check fails. It is 1 if none fails, but a node is
+unverified.
 
 Each node gets the status that busbw accept would give it for these checks: passed, failed (a fault
 of its own) or unverified. --format status prints a line "STATUS NAME REASON" for each, for scripts.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/store"
@@ -33,21 +35,39 @@ func acceptanceDir(t *testing.T, v record.Verdict) string {
 	return filepath.Join(dir, "results.jsonl.zst")
 }
 
+// ofStored replaces a results file, and returns the conclusion of arg, which is that file or its directory.
+func ofStored(t *testing.T, file, arg string, records ...record.Result) conclusion.Conclusion {
+	t.Helper()
+	records = slices.Clone(records)
+	for i := range records {
+		records[i].Format = record.Format
+	}
+	if err := cmp.Or(os.RemoveAll(file), store.WriteFile(file, records)); err != nil {
+		t.Fatal(err)
+	}
+	set, err := inputs.Read([]string{arg}, inputs.Options{})
+	if err != nil || len(set.Records) != len(records) {
+		t.Fatalf("%d of %d records: %q, %v", len(set.Records), len(records), set.Warnings, err)
+	}
+	return OfFiles([]string{arg}, &set.Loaded, nil).Conclusion
+}
+
 func TestResultsOfAnAcceptanceHaveItsVerdict(t *testing.T) {
 	measured := intraRun("a", 400, 0)
 	measured.Verb = record.AcceptVerb
 	refused := record.Result{Run: "a", Verb: record.AcceptVerb, Op: record.NICLoopback, Scope: record.DeviceScope, Error: "no RC queue pairs"}
+	refused.Ranks, refused.Nodes, refused.Groups = 1, 1, 1
 	for v, ok := range map[record.Verdict]bool{record.Pass: true, record.Warn: true, record.Unknown: false, record.Fail: false} {
 		file := acceptanceDir(t, v)
 		for _, records := range [][]record.Result{{measured}, {measured, refused}} {
-			if c := ofFile(file, nil, records...); c.Verdict != v || c.OK() != ok || c.Unjudged != "" {
+			if c := ofStored(t, file, file, records...); c.Verdict != v || c.OK() != ok || c.Unjudged != "" {
 				t.Errorf("%s, %d results: %+v", v, len(records), c)
 			}
 		}
-		if c := ofFile(file, nil, measured, intraRun("b", 400, 401)); c.OK() {
+		if c := ofStored(t, file, file, measured, intraRun("b", 400, 401)); c.OK() {
 			t.Errorf("the acceptance (%s) hides a missed minimum: %+v", v, c)
 		}
-		if c := ofFile(file, nil, intraRun("b", 400, 0)); c.Nodes != "" {
+		if c := ofStored(t, file, file, intraRun("b", 400, 0)); c.Nodes != "" {
 			t.Errorf("the results of a run take the verdict %s: %+v", v, c)
 		}
 	}
@@ -56,10 +76,7 @@ func TestResultsOfAnAcceptanceHaveItsVerdict(t *testing.T) {
 func TestAnAcceptanceWithoutAVerdictHasNotPassed(t *testing.T) {
 	dir, measured := t.TempDir(), intraRun("a", 400, 0)
 	measured.Verb = record.AcceptVerb
-	if err := os.WriteFile(filepath.Join(dir, "results.jsonl.zst"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if c := ofFile(dir, nil, measured); c.OK() || c.Step().Kind != conclusion.StepUnfinished {
+	if c := ofStored(t, filepath.Join(dir, store.AcceptanceResults), dir, measured); c.OK() || c.Step().Kind != conclusion.StepUnfinished {
 		t.Errorf("%+v", c)
 	}
 }
@@ -68,7 +85,8 @@ func TestAPassBesideARunKeepsTheGapsOfThatRun(t *testing.T) {
 	accepted, cut := intraRun("a", 400, 0), intraRun("b", 400, 0)
 	accepted.Verb, cut.Stated = record.AcceptVerb, &record.Stated{Cut: true}
 	alone := ofFile("file", nil, cut)
-	if c := ofFile(acceptanceDir(t, record.Pass), nil, accepted, cut); alone.Unjudged == "" || c.Unjudged != alone.Unjudged {
+	file := acceptanceDir(t, record.Pass)
+	if c := ofStored(t, file, file, accepted, cut); alone.Unjudged == "" || c.Unjudged != alone.Unjudged {
 		t.Errorf("beside an acceptance, %q is not judged; alone, %q", c.Unjudged, alone.Unjudged)
 	}
 }
