@@ -242,7 +242,11 @@ func TestRunResume(t *testing.T) {
 			out, err := Run(t.Context(), setupOn(sim, t.Output()), second)
 			stored := readResults(t, first.Output)
 			if c.refusal != "" {
-				if !isUsageError(err) || !strings.Contains(err.Error(), c.refusal) || len(stored) != 4 || len(sim.Launches) > 0 {
+				began := len(sim.Launches) > 0
+				if errors.Is(err, ErrCannotResume) { // only a launch shows the settings of the nodes
+					began = sim.Commands[launch.KindCase] > 0
+				}
+				if !isUsageError(err) || !strings.Contains(err.Error(), c.refusal) || len(stored) != 4 || began {
 					t.Errorf("error %v with %d results; want a refusal with %q and an unchanged file", err, len(stored), c.refusal)
 				}
 				return

@@ -191,8 +191,13 @@ func (s *sweep) continuedBy(variant int, stored []record.Result) (results []reco
 		return s.files[variant].results, nil
 	}
 	for _, v := range s.Manifest.Variants {
-		for name := range v.Env {
+		for name := range v.Env { // it may only unset what the nodes set
 			varied = textfmt.AppendUnique(varied, name, settings.CurrentName(name))
+		}
+		for name, value := range v.Settings {
+			if value != s.Manifest.Variants[0].Settings[name] {
+				varied = textfmt.AppendUnique(varied, name)
+			}
 		}
 	}
 	if slices.Contains(varied, ncclenv.ConfFileName) { // another file may change any setting
