@@ -150,7 +150,8 @@ func (t *Text) Annotate(results []record.Result) {
 	for i := range results {
 		if r := &results[i]; r.Stated != nil {
 			stated := *r.Stated // records may share it
-			stated.Remedy, stated.CauseRank, stated.LogLacks, r.Stated = cause.Remedy, cause.Rank, lack, &stated
+			stated.Remedy, stated.CauseRank, stated.Retry = cause.Remedy, cause.Rank, cause.Retry
+			stated.LogLacks, r.Stated = lack, &stated
 			if stated.Failure == "" {
 				stated.Cause = cause.Got
 			}
@@ -188,8 +189,8 @@ func (e *Ends) addStored(r *record.Result) {
 		e.failed, isBad = e.failed+1, true
 	}
 	e.bad = e.bad || isBad
-	if r.Stated != nil {
-		e.addCause(asCause(record.Finding{Got: cmp.Or(r.LogFailure(), r.Stated.Cause), Remedy: r.Stated.Remedy, Rank: r.Stated.CauseRank}, isBad))
+	if s := r.Stated; s != nil {
+		e.addCause(asCause(record.Finding{Got: cmp.Or(r.LogFailure(), s.Cause), Remedy: s.Remedy, Rank: s.CauseRank, Retry: s.Retry}, isBad))
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
+	"busbw/reports/textfmt"
 )
 
 // This file chooses the cause and the step of all texts. A cause is a finding whose Got has all its words. It fails if its text does.
@@ -58,7 +59,9 @@ func (t *Text) cause() record.Finding {
 	var causes []record.Finding
 	for i := range t.Runs {
 		if w := &t.Runs[i]; w.Cause != "" {
-			causes = append(causes, record.Finding{Verdict: record.Fail, Got: w.Cause, Remedy: cmp.Or(w.Remedy, nextCheck), Rank: w.Rank})
+			causes = append(causes, record.Finding{
+				Verdict: record.Fail, Got: w.Cause, Remedy: cmp.Or(w.Remedy, nextCheck), Rank: w.Rank, Retry: w.Retry,
+			})
 		} else if w.Low {
 			causes = append(causes, record.Finding{Verdict: record.Fail, Got: nccltests.TooLow, Remedy: nextCheck})
 		}
@@ -97,7 +100,7 @@ func (e *Ends) candidates() (differences, causes []record.Finding) {
 	if e.bad && len(causes) == 0 { // wrong data has its own steps
 		return nil, nil
 	}
-	return sliceutil.Map(nccllog.CompareHosts(e.parts), worded), causes
+	return sliceutil.Map(nccllog.CompareHosts(nccllog.Jobs(e.parts)), worded), causes
 }
 
 func (e *Ends) cause() record.Finding { return firstOf(slices.Concat(e.candidates())) }
@@ -112,14 +115,14 @@ func (e *Ends) failure() string {
 
 // diagnose adds the cause and its step to a conclusion, once all inputs are read. It reports whether there is a cause.
 func (e *Ends) diagnose(c *conclusion.Conclusion, results []record.Result) bool {
-	trials := trialsOf(results)
+	trials := slices.Concat(trialsOf(results), trainingTrials(nccllog.Jobs(e.parts)))
 	differences, causes := e.candidates()
 	like, hasLike := findContrast(trials, c.Failed())
 	if c.Failed() {
-		return explainFailure(c, firstOf(slices.Concat(differences, causes)), differences, trials, like)
+		return explainFailure(c, differences, causes, trials, like)
 	}
-	for _, name := range triedWithout(trials) { // a stored cause has its subject only in its words
-		causes = slices.DeleteFunc(causes, func(f record.Finding) bool { return strings.Contains(f.Got, name+": ") })
+	for _, name := range triedWithout(trials) {
+		causes = slices.DeleteFunc(causes, func(f record.Finding) bool { return f.Retry == record.Retry{Name: name} })
 	}
 	cause := firstOf(slices.Concat(differences, causes))
 	if isSymptom := slices.Equal(like.names, []string{ncclpath.NetworkPlugin}); isSymptom && cause.Got != "" {
@@ -134,34 +137,55 @@ func (e *Ends) diagnose(c *conclusion.Conclusion, results []record.Result) bool 
 	return cause.Got != ""
 }
 
-// explainFailure is diagnose for a failure. cause and like may be zero.
-func explainFailure(c *conclusion.Conclusion, cause record.Finding, differences []record.Finding, trials []*trial, like contrast) bool {
+// withoutTried replaces the remedies that propose a setting which has been tried, and puts their causes after the others.
+func withoutTried(causes []record.Finding, tried map[nccllog.Setting]bool) []record.Finding {
+	var open, spent []record.Finding
+	for _, f := range causes {
+		if tried[nccllog.Setting{Name: f.Retry.Name, Value: f.Retry.Value}] {
+			f.Remedy = f.Retry.Otherwise
+			spent = append(spent, f)
+		} else {
+			open = append(open, f)
+		}
+	}
+	return append(open, spent...)
+}
+
+// explainFailure is diagnose for a failure. like may be zero.
+func explainFailure(c *conclusion.Conclusion, differences, causes []record.Finding, trials []*trial, like contrast) bool {
+	const maxSuspects = 3
+	tried := triedAfterFailure(trials)
+	if c.Step().Kind == conclusion.StepWithoutP2P && tried[nccllog.Setting{Name: record.P2PDisableName, Value: "1"}] {
+		c.DropStep()
+		c.Propose(conclusion.StepSelftest, nccllog.UnknownRemedy(""))
+	}
+	cause := firstOf(slices.Concat(differences, withoutTried(causes, tried)))
 	if cause.Got != "" {
 		c.Behind = cause.Got
 		if cause.Rank < record.Guess {
 			c.Propose(conclusion.StepFailedJob, cause.Remedy)
 		}
-		c.Propose(conclusion.StepUnknownCause, cmp.Or(cause.Remedy, nccllog.UnknownRemedy("")))
-	}
-	if len(differences) > 0 && !strings.Contains(c.Behind, differences[0].Got) {
-		c.Behind += "; " + differences[0].Got
-	}
-	step := c.Step()
-	isKnown := step.Kind == conclusion.StepFailedJob && cause.Rank == record.KnownCause
-	if step.Kind == conclusion.StepFailedJob || step.Kind == conclusion.StepUnknownCause || step.Kind == conclusion.StepWithoutP2P {
-		if rest := withoutTried(step.Text, trials); rest != step.Text {
-			c.DropStep()
-			c.Propose(max(step.Kind, conclusion.StepUnknownCause), cmp.Or(rest, nccllog.UnknownRemedy("")))
+		guess := cmp.Or(cause.Remedy, nccllog.UnknownRemedy(""))
+		if suspects := suspectSettings(trials); len(suspects) > 0 {
+			guess += "; also try the job without " + textfmt.List(suspects, maxSuspects)
 		}
+		c.Propose(conclusion.StepUnknownCause, guess)
+	}
+	if len(differences) > 0 && cause.ID != findingid.NodesEqual {
+		c.Behind += "; " + differences[0].Got
 	}
 	if like.names == nil {
 		return cause.Got != ""
 	}
 	f := like.finding()
 	c.Behind = strings.TrimPrefix(c.Behind+"; "+f.Got, "; ")
-	if !isKnown || slices.ContainsFunc(like.names, func(name string) bool { return strings.Contains(c.Next, name) }) {
-		c.DropStep()
-		c.Propose(conclusion.StepFailedJob, f.Remedy)
+	if isKnown := c.Step().Kind == conclusion.StepFailedJob && cause.Rank == record.KnownCause; isKnown {
+		if like.avoidsFastPath() { // the remedy repairs that path
+			return true
+		}
+		f.Remedy += "; otherwise " + c.Next
 	}
+	c.DropStep()
+	c.Propose(conclusion.StepFailedJob, f.Remedy)
 	return true
 }

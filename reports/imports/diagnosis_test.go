@@ -104,6 +104,12 @@ func stepCases() map[string]stepCase {
 		return infoOn(host, append(messages, "Using network IB")...)
 	}
 	const failure = "ncclInternalError: Internal check failed.\n"
+	started := func(host, id, version string) string {
+		return node(host, "NCCL version "+version, "comm 0x1 rank 0 nranks 2 cudaDev 0 busId 1b000 commId "+id+" - Init COMPLETE")
+	}
+	four := one
+	four.text += "#  Rank 2 Group 0 Pid 102 on a device 2 [0x1b] NVIDIA H200\n#  Rank 3 Group 0 Pid 103 on a device 3 [0x1b] NVIDIA H200\n"
+	const refused = "ncclUnhandledCudaError: Call to CUDA function failed.\nLast error:\nCuda failure "
 	type logs = []string
 	return map[string]stepCase{
 		"a known error, then a guess":  {logs{one.fails(), one.warns(noShm).fails()}, "--shm-size", "selftest"},
@@ -133,6 +139,25 @@ func stepCases() map[string]stepCase {
 		"versions of the nodes": {
 			logs{node("a", "NCCL version 2.14.3") + failure, node("b", "NCCL version 2.19.3")}, "2.14.3 on a", "selftest"},
 		"a setting on one node": {logs{node("a", "NCCL_ANY set by environment to 7"), node("b") + failure}, "NCCL_ANY=7 on a", "selftest"},
+		"training jobs, a log for each node": {logs{
+			started("a", "0x1", "2.18.1") + failure, started("b", "0x1", "2.18.1"), started("a", "0x2", "2.19.3"), started("b", "0x2", "2.19.3"),
+		}, "no error with NCCL 2.19.3", "selftest"},
+		"training jobs on other nodes": {logs{
+			started("a", "0x1", "2.18.1") + failure, started("b", "0x1", "2.18.1"), started("y", "0x2", "2.19.3"), started("z", "0x2", "2.19.3"),
+		}, "selftest", "2.1"},
+		"a training job that has not started": {
+			logs{started("a", "0x1", "2.18.1") + failure, node("a", "NCCL version 2.19.3")}, "selftest", "2.1"},
+		"a node that has not started": {
+			logs{started("a", "0x1", "2.18.1"), node("b", "NCCL version 2.19.3") + failure}, "2.18.1 on a", "selftest"},
+		"a call that CUDA refuses":    {logs{one.warns("Cuda failure 'any text'").fails()}, "built for this GPU", "NCCL_DEBUG"},
+		"the last error of PyTorch":   {logs{refused + "'any text'\n"}, "built for this GPU", "unset"},
+		"a setting of the failed job": {logs{two.with("NCCL_ANY", "7").fails()}, "without NCCL_ANY=7", "unset"},
+		"a setting of a good job too": {logs{two.with("NCCL_ANY", "7").fails(), two.with("NCCL_ANY", "7").runs(9)}, "selftest", "NCCL_ANY"},
+		"a fault of any kernel":       {logs{refused + "'an illegal memory access was encountered'\n"}, "selftest", "built for"},
+		"a hang on NVSwitches":        {logs{four.hangs()}, "NCCL_NVLS_ENABLE=0", "NCCL_P2P_DISABLE"},
+		"a hang without NVLS too":     {logs{four.hangs(), four.with("NCCL_NVLS_ENABLE", "0").hangs()}, "NCCL_P2P_DISABLE=1", "NVLS"},
+		"a known error and its cure": {
+			logs{one.warns("no socket interface found").fails(), one.with("NCCL_SOCKET_IFNAME", "e0").runs(9)}, "IFNAME=e0: use", "selftest"},
 		"jobs on separate nodes": {
 			logs{one.info("NCCL version 2.14.3").fails(), jobOn("z").info("NCCL version 2.19.3").runs(9)}, "selftest", "2.1"},
 	}
@@ -142,6 +167,31 @@ func TestStepFollowsFromAllLogs(t *testing.T) {
 	for name, c := range stepCases() {
 		if next := concludeLogs(t, c.logs, false).Next; !strings.Contains(next, c.step) || strings.Contains(next, c.never) {
 			t.Errorf("%s: %q, expected %q and not %q", name, next, c.step, c.never)
+		}
+	}
+}
+
+func TestCheckComparesJobs(t *testing.T) {
+	for name, want := range map[string]string{
+		"training jobs, a log for each node": "the job showed no error with NCCL 2.19.3: use that in your jobs",
+		"a pass with any setting":            "the test passed with NCCL_ANY=7: use that in your jobs",
+		"training jobs on other nodes":       "",
+		"also a pass without the change":     "",
+	} {
+		var all Comparison
+		for i, log := range stepCases()[name].logs {
+			job, err := ReadJob(strings.NewReader(log))
+			if err != nil {
+				t.Fatal(err)
+			}
+			all.Add(fmt.Sprint(i, ".log"), job.Comparison)
+		}
+		got := ""
+		for _, f := range all.Findings() {
+			got += f.Remedy
+		}
+		if got != want {
+			t.Errorf("%s: %q, expected %q", name, got, want)
 		}
 	}
 }

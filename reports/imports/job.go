@@ -17,7 +17,8 @@ type Job struct {
 	NCCL    *nccllog.Log // it knows which lines the job survived
 	HasTest bool         // the log has the output of a benchmark
 	Ran     []string     // the hosts of the tests that have results; "" stands for a test that lists none
-	Parts   []nccllog.Part
+
+	Comparison Comparison
 
 	// Failed means that busbw import exits with 3. Otherwise the following lists are empty.
 	Failed     bool
@@ -35,7 +36,7 @@ type Problem struct {
 	Line int // of a test that ran on one host; 0 if the problem concerns all hosts
 }
 
-// ReadJob reads a log as [Read] does, but keeps no records.
+// ReadJob reads a log as [Read] does, but returns no records.
 func ReadJob(r io.Reader) (Job, error) {
 	const name = "the log"
 	reader := nccltests.NewJob()
@@ -46,7 +47,9 @@ func ReadJob(r io.Reader) (Job, error) {
 	}
 	defer in.Close()
 	hasWrongRows := map[string]bool{} // by run
+	var results []record.Result
 	sink := parser.NewSink(name, func(r record.Result) error {
+		results = append(results, r)
 		if r.HasWrongData() {
 			hasWrongRows[r.Run] = true
 		}
@@ -56,7 +59,7 @@ func ReadJob(r io.Reader) (Job, error) {
 		return job, err
 	}
 	text := &Text{Runs: sink.Runs, Findings: sink.Findings, Records: sink.Records}
-	job.Parts = reader.Parts
+	job.Comparison = Comparison{reader.Parts, trialsOf(results)}
 	job.HasTest, job.Failed = len(text.Runs) > 0, text.Bad() || len(hasWrongRows) > 0
 	for i := range text.Runs {
 		job.addRun(&text.Runs[i], hasWrongRows[text.Runs[i].Run])

@@ -3,10 +3,12 @@ package imports
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"busbw/reports/conclusion"
+	"busbw/reports/findingid"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -19,7 +21,10 @@ import (
 // slowShare is the share of a like job's speed below which a job counts as slow. As in package curve, noise is well below a quarter.
 const slowShare = 0.75
 
-// A trial is one run of a test on NCCL.
+// trainingOp stands for the operation of a job without a test.
+const trainingOp = "training"
+
+// A trial is one run of a test or another job on NCCL.
 type trial struct {
 	*record.Result // at its largest size
 	setup          ncclpath.Setup
@@ -49,6 +54,19 @@ func trialsOf(results []record.Result) (trials []*trial) {
 		}
 		t.setup, t.hosts = ncclpath.SetupOf(t.Result), strings.Join(slices.Sorted(slices.Values(t.Hosts)), " ")
 		trials = append(trials, t)
+	}
+	return trials
+}
+
+// trainingTrials returns the jobs without a test. One counts as passed if it has started, and shows no error.
+func trainingTrials(jobs []nccllog.Part) (trials []*trial) {
+	for _, job := range jobs {
+		if hosts := job.Hosts(); !job.HasTest && len(hosts) > 0 {
+			trials = append(trials, &trial{
+				Result: &record.Result{Run: job.Name, Op: trainingOp}, setup: job.Setup(), hosts: strings.Join(hosts, " "),
+				failed: job.Failed, passed: !job.Failed && job.HasStarted(),
+			})
+		}
 	}
 	return trials
 }
@@ -128,25 +146,31 @@ func (c contrast) describe(t *trial) string {
 	return textfmt.List(sliceutil.Map(c.names, t.setup.Describe), maxNamed)
 }
 
-// finding returns the contrast as a cause.
-func (c contrast) finding() record.Finding {
-	outcome := "passed"
-	if c.speedup > 0 {
-		outcome = fmt.Sprintf("was %.1f times as fast", c.speedup)
-	}
-	const maxName = 200
-	f := record.Finding{Got: fmt.Sprintf(
-		"on the same hosts, the test %s with %s (%s) instead of %s (%s), as far as the inputs show", outcome,
-		c.describe(c.good), textfmt.Sanitize(c.good.Run, maxName), c.describe(c.bad), textfmt.Sanitize(c.bad.Run, maxName))}
-	avoidsFastPath := slices.ContainsFunc(c.names, func(name string) bool {
+// avoidsFastPath reports whether the good trial only works around a fault.
+func (c contrast) avoidsFastPath() bool {
+	return slices.ContainsFunc(c.names, func(name string) bool {
 		_, harmful := nccllog.HarmfulSetting(name, c.good.setup[name])
 		return harmful
 	})
-	f.Remedy = "the test " + outcome + " with " + c.describe(c.good)
+}
+
+// finding returns the contrast as a cause.
+func (c contrast) finding() record.Finding {
+	outcome := "the test passed"
+	if c.speedup > 0 {
+		outcome = fmt.Sprintf("the test was %.1f times as fast", c.speedup)
+	} else if c.good.Op == trainingOp {
+		outcome = "the job showed no error"
+	}
+	const maxName = 200
+	f := record.Finding{Got: fmt.Sprintf(
+		"on the same hosts, %s with %s (%s) instead of %s (%s), as far as the inputs show", outcome,
+		c.describe(c.good), textfmt.Sanitize(c.good.Run, maxName), c.describe(c.bad), textfmt.Sanitize(c.bad.Run, maxName))}
+	f.Remedy = outcome + " with " + c.describe(c.good)
 	switch {
 	case len(c.names) > 1:
 		f.Remedy += ": change one of these at a time to find the one that matters"
-	case !avoidsFastPath:
+	case !c.avoidsFastPath():
 		f.Remedy += ": use that in your jobs"
 	case c.names[0] == record.P2PDisableName || c.names[0] == record.P2PLevelName:
 		f.Remedy += ", so " + conclusion.PeerSettings{}.Repair()
@@ -175,31 +199,66 @@ func triedWithout(trials []*trial) (names []string) {
 	return names
 }
 
-// withoutTried removes the parts of a remedy that propose a setting which has been tried on the hosts of the failed trials.
-// It returns "" if the first part does.
-func withoutTried(remedy string, trials []*trial) string {
+// triedAfterFailure returns the settings that have been tried on the hosts of the failed trials.
+func triedAfterFailure(trials []*trial) map[nccllog.Setting]bool {
 	hasFailed := map[string]bool{}
 	for _, t := range trials {
 		hasFailed[t.hosts] = hasFailed[t.hosts] || t.failed
 	}
-	var tried []string
-	for _, t := range trials {
-		if !hasFailed[t.hosts] {
-			continue
-		}
-		for name := range t.setup {
-			tried = append(tried, t.setup.Describe(name))
+	tried := map[nccllog.Setting]bool{}
+	for _, t := range sliceutil.Filter(trials, func(t *trial) bool { return hasFailed[t.hosts] }) {
+		for name, value := range t.setup {
+			tried[nccllog.Setting{Name: name, Value: value}] = true
 		}
 		if t.failed && t.showsSettings() {
-			tried = append(tried, nccllog.Debug)
+			tried[nccllog.Setting{Name: nccllog.DebugName, Value: "INFO"}] = true
 		}
 	}
-	isTried := func(part string) bool {
-		return slices.ContainsFunc(strings.Fields(part), func(word string) bool { return slices.Contains(tried, strings.Trim(word, ",")) })
+	return tried
+}
+
+// suspectSettings describes the variables that all failed trials set, and no other one. Those that avoid a fast path are left out.
+func suspectSettings(trials []*trial) []string {
+	i := slices.IndexFunc(trials, func(t *trial) bool { return t.failed })
+	if i < 0 {
+		return nil
 	}
-	parts := strings.Split(remedy, "; ")
-	if isTried(parts[0]) {
-		return ""
+	setup := trials[i].setup
+	names := sliceutil.Filter(slices.Sorted(maps.Keys(setup)), func(name string) bool {
+		_, harmful := nccllog.HarmfulSetting(name, setup[name])
+		goesWithFailure := sliceutil.All(trials, func(t *trial) bool { return t.failed == (t.setup[name] == setup[name]) })
+		return ncclpath.IsVariable(name) && !harmful && goesWithFailure
+	})
+	return sliceutil.Map(names, setup.Describe)
+}
+
+// Comparison collects the jobs of several texts for busbw check.
+type Comparison struct {
+	parts  []nccllog.Part
+	trials []*trial
+}
+
+// Add adds the jobs of a text. name replaces the name that they have, unless it is "".
+func (c *Comparison) Add(name string, other Comparison) {
+	for _, p := range other.parts {
+		p.Name = cmp.Or(name, p.Name)
+		c.parts = append(c.parts, p)
 	}
-	return strings.Join(slices.DeleteFunc(parts, isTried), "; ")
+	for _, t := range other.trials {
+		named, result := *t, *t.Result
+		result.Run, named.Result = cmp.Or(name, t.Run), &result
+		c.trials = append(c.trials, &named)
+	}
+}
+
+// Findings returns warnings about what differs between the hosts of a job, and between a job that failed and one that did not.
+func (c *Comparison) Findings() []record.Finding {
+	jobs := nccllog.Jobs(c.parts)
+	findings := nccllog.CompareHosts(jobs)
+	if like, ok := findContrast(slices.Concat(c.trials, trainingTrials(jobs)), true); ok {
+		f := like.finding()
+		f.ID, f.Verdict, f.Subject, f.Rank = findingid.NodesEqual, record.Warn, "the jobs differ", record.ShownCause
+		findings = append(findings, f)
+	}
+	return findings
 }

@@ -17,9 +17,11 @@ type Cause struct {
 	Verdict record.Verdict
 	What    string
 	Remedy  string
+	Retry   record.Retry // zero unless Remedy proposes a setting
 
 	pattern *lazyregexp.Pattern // its first non-empty group is the subject
 	state   string              // of the finding
+	isGuess bool
 }
 
 // Fatal reports whether the message means that a job failed.
@@ -29,9 +31,21 @@ func cause(id string, verdict record.Verdict, pattern *lazyregexp.Pattern, what,
 	return &Cause{ID: id, Verdict: verdict, What: what, Remedy: remedy, pattern: pattern}
 }
 
+// orRetry adds the advice to repeat the job with a setting to the remedy of c, and returns c. format words it.
+func (c *Cause) orRetry(name, value, format string) *Cause {
+	c.Retry = record.Retry{Name: name, Value: value, Otherwise: c.Remedy}
+	c.Remedy += "; " + fmt.Sprintf(format, name+"="+value)
+	return c
+}
+
+// Advise gives a finding the remedy and the rank of c.
+func (c *Cause) Advise(f *record.Finding) { f.Remedy, f.Retry, f.Rank = c.Remedy, c.Retry, c.Rank() }
+
 // Rank says how well the message explains a failure.
 func (c *Cause) Rank() record.CauseRank {
 	switch {
+	case c.isGuess:
+		return record.Guess
 	case c.Fatal() && c.ID == findingid.PeerLost:
 		return record.LostPeer
 	case c.Fatal() && c.ID == findingid.Hang:
@@ -178,10 +192,12 @@ var causes = []*Cause{
 		lazyregexp.New(`(?:(nvls|multicast)\.cc:\d+ (?:\(\S+\) )?NCCL WARN Cuda failure (?:`+multicastError+`)`+
 			`|Failed to bind NVLink SHARP)`),
 		"multicast over the NVSwitches (NVLS) could not be set up",
-		"reset the GPUs and restart the fabric manager, which in an NVL72 rack runs in the switches; NCCL_NVLS_ENABLE=0 runs without it"),
+		"reset the GPUs and restart the fabric manager, which in an NVL72 rack runs in the switches").
+		orRetry("NCCL_NVLS_ENABLE", "0", "%s runs without it"),
 	cause(findingid.GPUFabric, record.Fail, lazyregexp.New(`(MNNVL) \(cliqueSize \d+\) is available but not working`),
 		"the GPUs are in an NVLink domain, but cannot share memory between nodes: IMEX is not set up",
-		"start nvidia-imex, and give the job a channel in /dev/nvidia-caps-imex-channels; NCCL_MNNVL_ENABLE=0 runs without it"),
+		"start nvidia-imex, and give the job a channel in /dev/nvidia-caps-imex-channels").
+		orRetry("NCCL_MNNVL_ENABLE", "0", "%s runs without it"),
 	cause(findingid.GPUNVLink, record.Fail, lazyregexp.New(`P2P is disabled between NVLINK connected (GPUs \d+ and \d+)`),
 		"NVLink connects these GPUs, but the driver allows no peer access between them",
 		"run busbw check on that node, and look at its NVLinks and the fabric manager; then reset the GPUs"),
@@ -190,7 +206,8 @@ var causes = []*Cause{
 		"correct or unset NCCL_NET, also in nccl.conf; with NCCL_DEBUG=INFO, the lines before this one tell why each network failed"),
 	cause(findingid.GPUDirect, record.Fail, badRegistration,
 		"memory registration failed, and not because of a limit: usually GPU memory that the RDMA driver cannot access",
-		"load nvidia_peermem, and use a GPU driver that matches NCCL and CUDA; NCCL_NET_GDR_LEVEL=LOC shows whether that is the cause"),
+		"load nvidia_peermem, and use a GPU driver that matches NCCL and CUDA").
+		orRetry("NCCL_NET_GDR_LEVEL", "LOC", "%s shows whether that is the cause"),
 	cause(findingid.Hang, record.Fail, lazyregexp.New(`Watchdog caught collective operation timeout: WorkNCCL\((SeqNum=\d+, OpType=\w+)`),
 		"a collective timed out: a rank is missing, is stuck, or called another collective",
 		"find the rank that did not report this operation: it is the cause, not the ranks that timed out"),

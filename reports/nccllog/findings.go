@@ -43,6 +43,7 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 			add(record.Finding{
 				ID: findingid.NCCLEnv, Verdict: record.Warn, Subject: s.name, Got: value.Text, Want: "not set",
 				Remedy: s.effect + "; unset it and measure again (NCCL also reads /etc/nccl.conf and ~/.nccl.conf)",
+				Retry:  record.Retry{Name: s.name},
 			}, s.name, value.Line)
 		}
 	}
@@ -150,7 +151,7 @@ func (l *Log) warningFindings(file string, singleNode bool, reported []record.Fi
 	for _, w := range warnings {
 		f := record.Finding{ID: findingid.NCCLWarn, Verdict: record.Warn, Subject: "NCCL", Got: w.Text}
 		if w.cause != nil {
-			f.Got, f.Remedy = w.cause.What+": "+w.Text, w.cause.Remedy
+			f.Got, f.Remedy, f.Retry = w.cause.What+": "+w.Text, w.cause.Remedy, w.cause.Retry
 			f.Evidence = []record.Evidence{w.Evidence(file)}
 			if w.libfabric && !w.cause.Fatal() {
 				f.ID = findingid.Libfabric
@@ -158,6 +159,8 @@ func (l *Log) warningFindings(file string, singleNode bool, reported []record.Fi
 			if excuse := l.excuse(w.cause, singleNode); excuse != "" {
 				f.Verdict, f.Got, f.Remedy = record.NA, f.Got+excuse, ""
 			}
+		} else if !l.hasRows && !l.initialized && isRefusedByCUDA(w.Text) {
+			f.Remedy = l.Guess(Host(w.Text), w.Text).Remedy
 		}
 		findings = append(findings, f)
 	}

@@ -24,6 +24,7 @@ func (l *Log) parseHint(line []byte, number int) {
 	}
 	if bytes.Contains(line, []byte(initComplete)) {
 		l.job.initialized, l.initialized = true, true
+		l.noteCommunicatorID(line)
 		return
 	}
 	if l.skipHints {

@@ -30,46 +30,13 @@ func (l *Log) noteSetup(name, value string) {
 	}
 }
 
-// A Part is what one text shows about the hosts of one job. A launcher may write a text for each node or rank.
-type Part struct {
-	hosts                    hostSetups
-	failed, hasTest, isWhole bool
-}
-
-// Parts returns one for each job of the log. failed and singleNode apply to all of them.
-func (l *Log) Parts(failed, singleNode bool) []Part {
-	return sliceutil.Map(append(slices.Clip(l.earlierSetups), l.job.setups), func(hosts hostSetups) Part {
-		return Part{hosts: hosts, failed: failed, hasTest: len(l.tests) > 0, isWhole: len(hosts) > 1 || singleNode || l.nodes == 1}
-	})
-}
-
-// CompareHosts returns a warning for each job whose hosts differ. The texts of single hosts count as one job, in any order.
-func CompareHosts(parts []Part) (findings []record.Finding) {
-	shown := sliceutil.Filter(parts, func(p Part) bool { return len(p.hosts) > 0 })
-	tests := sliceutil.Count(shown, func(p Part) bool { return p.hasTest && !p.isWhole })
-	joined := Part{hosts: hostSetups{}}
-	for _, p := range parts {
-		if p.isWhole {
-			findings = append(findings, p.differences()...)
-		} else if !p.hasTest || tests < 2 { // only one rank of a job prints the test
-			joined.add(p)
-		}
+// CompareHosts returns a warning for each of the [Jobs] whose hosts differ.
+func CompareHosts(jobs []Part) (findings []record.Finding) {
+	for _, job := range jobs {
+		findings = append(findings, job.differences()...)
 	}
-	findings = append(findings, joined.differences()...)
 	slices.SortFunc(findings, func(a, b record.Finding) int { return cmp.Or(cmp.Compare(a.Got, b.Got), cmp.Compare(b.Rank, a.Rank)) })
 	return slices.CompactFunc(findings, func(a, b record.Finding) bool { return a.Got == b.Got })
-}
-
-func (p *Part) add(other Part) {
-	p.failed = p.failed || other.failed
-	for host, setup := range other.hosts {
-		if p.hosts[host] == nil {
-			p.hosts[host] = ncclpath.Setup{}
-		}
-		for name, value := range setup {
-			p.hosts[host][name] = min(value, cmp.Or(p.hosts[host][name], value))
-		}
-	}
 }
 
 // mayDiffer reports whether the hosts of healthy jobs often differ in an entry of their setups.
@@ -78,12 +45,9 @@ func mayDiffer(name string) bool {
 }
 
 // differences returns at most one finding. What healthy jobs show too counts only after a failure, and then only as a clue.
-func (p *Part) differences() []record.Finding {
+func (p Part) differences() []record.Finding {
 	const maxNamed = 3
-	names := ncclpath.Setup{}
-	for _, setup := range p.hosts {
-		maps.Copy(names, setup)
-	}
+	names := p.Setup()
 	if p.isWhole {
 		delete(names, ncclpath.NetworkPlugin) // see HostFindings
 	}
@@ -92,7 +56,7 @@ func (p *Part) differences() []record.Finding {
 		text, values := p.hosts.describe(name)
 		if values > 1 && !mayDiffer(name) {
 			strong = append(strong, text)
-		} else if text != "" && p.failed {
+		} else if text != "" && p.Failed {
 			weak = append(weak, text)
 		}
 	}
@@ -108,9 +72,9 @@ func (p *Part) differences() []record.Finding {
 	if more := len(all) - maxNamed; more > 0 {
 		f.Got += "; and " + textfmt.Count(more, "more difference")
 	}
-	if p.failed && len(strong) > 0 {
+	if p.Failed && len(strong) > 0 {
 		f.Rank = record.ShownCause
-	} else if p.failed {
+	} else if p.Failed {
 		f.Rank = record.Clue
 	}
 	return []record.Finding{f}

@@ -47,6 +47,7 @@ type Log struct {
 	storedDifferences map[string]string // between the hosts; see Restore
 	earlierNetworks   map[string]string // see networkDifferences
 	earlierSetups     []hostSetups      // of the jobs before the current one
+	communicators     []string          // the ids of the first ones
 	tests             []ncclpath.Test   // distinct
 
 	job                        job

@@ -25,6 +25,13 @@ func (f *Finding) causeRank() CauseRank {
 	return f.Rank
 }
 
+// A Retry is the setting with which a remedy proposes to repeat a job. The values are stored.
+type Retry struct {
+	Name      string `json:"name"`
+	Value     string `json:"value,omitempty"`     // "" to unset the variable
+	Otherwise string `json:"otherwise,omitempty"` // the remedy if that has been tried
+}
+
 // FirstCause returns the finding that best explains a failure, and of equal ones the first. It returns nil if there are no findings.
 // All commands rank causes with it.
 func FirstCause(findings []*Finding) *Finding {

@@ -58,6 +58,7 @@ type Finding struct {
 	Predicted bool   `json:"-"` // no limit applies, and the result was compared with a prediction instead
 
 	Rank       CauseRank   `json:"-"` // among the causes of a job's failure
+	Retry      Retry       `json:"-"` // zero unless Remedy proposes a setting
 	Difference *Difference `json:"-"` // set if it is about a fact in which the nodes differ
 }
 

@@ -31,6 +31,8 @@ type Stated struct {
 	Remedy string `json:"remedy,omitempty"`
 	// CauseRank orders the causes of several logs.
 	CauseRank CauseRank `json:"cause_rank,omitempty"`
+	// Retry is the setting that Remedy proposes, if any.
+	Retry Retry `json:"retry,omitzero"`
 	// LogLacks is what is missing from any test of the log, which may have no record of its own.
 	LogLacks Lack `json:"log_lacks,omitempty"`
 	// Cut is true if the test printed no summary: it failed, was stopped, or its log is truncated.

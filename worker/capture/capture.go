@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textio"
@@ -51,7 +51,7 @@ type Reading struct {
 
 	progress []record.Finding // how far the job got on each node
 	failure  *record.Finding  // why the job failed, if it did; also set with ErrNothing
-	jobs     []nccllog.Part
+	jobs     imports.Comparison
 	outputs  outputs
 	parts    partsByNode
 }
@@ -97,7 +97,7 @@ func judgeText(text, device string, gbps float64) (Reading, error) {
 	for _, job := range jobs {
 		got.Findings = append(got.Findings, differingHosts(job, got.Findings)...)
 		job.RankWarnings(got.Findings)
-		got.jobs = append(got.jobs, job.Parts...)
+		got.jobs.Add("", job.Comparison)
 		got.Benchmark = got.Benchmark || job.HasTest
 		got.failure = cmp.Or(got.failure, job.Failure(len(got.outputs) > 0))
 	}

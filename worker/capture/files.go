@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -80,6 +80,7 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 				file.Counters[k].Time = cmp.Or(file.Changed, file.Counters[k].Time)
 			}
 			all.add(node, file.Reading)
+			all.jobs.Add(file.Path, file.jobs)
 			if file.Benchmark {
 				benchmarks = append(benchmarks, unjudgedBenchmark(file.Path))
 			}
@@ -88,7 +89,7 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 	if !recognized {
 		return nil, fmt.Errorf("%s: %w", o.Name, ErrNothing)
 	}
-	all.findings = append(all.causesFirst(), nccllog.CompareHosts(all.jobs)...)
+	all.findings = append(all.causesFirst(), all.jobs.Findings()...)
 	all.findings = append(all.findings, jobs.brokenOff()...)
 	found := slices.Concat(logs.FollowLostPeers(all.findings, all.writers), judge.Modules(all.modules, o.Gbps), ib.CheckCounters(all.counters))
 	found = append(found, all.parts.judgeMatrices()...)
@@ -109,7 +110,7 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 type collection struct {
 	findings []record.Finding
 	causes   []record.Finding // of each file whose job failed
-	jobs     []nccllog.Part
+	jobs     imports.Comparison
 	writers  []logs.Writer
 	modules  []judge.Module
 	counters []ib.Counters
@@ -136,7 +137,7 @@ func (c *collection) add(fileNode string, got Reading) {
 	for i := range found {
 		found[i].Node = qualify(found[i].Node)
 	}
-	c.findings, c.jobs = append(c.findings, found...), append(c.jobs, got.jobs...)
+	c.findings = append(c.findings, found...)
 	if first := record.FirstCause(sliceutil.Pointers(found)); got.failure != nil && first != nil && first.Verdict == record.Fail {
 		c.causes = append(c.causes, *first)
 	}

@@ -202,7 +202,7 @@ func (j *Job) Report(s *parser.Sink) {
 		}
 	}
 	hasFailed := record.Worst(s.Findings) == record.Fail || slices.ContainsFunc(sliceutil.Pointers(s.Runs), (*parser.TestRun).Bad)
-	j.Parts = j.NCCL.Parts(hasFailed, singleNode(s.Runs))
+	j.Parts = j.NCCL.Parts(s.Name, hasFailed, singleNode(s.Runs))
 	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs), s.Findings...)...)
 }
 
@@ -261,7 +261,8 @@ func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun
 		own, known := nccllog.Diagnose(k.text)
 		switch {
 		case known && own.Fatal():
-			found.Got, found.Remedy, found.Rank = own.What+": "+found.Got, own.Remedy, own.Rank()
+			found.Got = own.What + ": " + found.Got
+			own.Advise(&found)
 			haveCause = haveCause && own.What != cause.What
 		case k.remedy != "":
 			found.Rank = record.KnownCause
@@ -272,16 +273,17 @@ func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun
 			}
 		case hasWrongData && (k.kind == failTest || k.kind == failLauncher) && !haveCause: // it only repeats the exit status
 		case isVague && haveCause:
-			found.Got, found.Remedy, found.Rank = cause.What+": "+found.Got, cause.Remedy, cause.Rank()
+			found.Got = cause.What + ": " + found.Got
+			cause.Advise(&found)
 			found.Evidence = append(found.Evidence, causeLine.Evidence(file))
 			haveCause = false
 		case isVague && haveFatal && !slices.ContainsFunc(f.kinds, func(other failure) bool { return other.line == fatal.Line }):
 			found.Got += "; the closest message: " + fatal.Text
-			found.Remedy = log.RemedyForUnknown(cmp.Or(nccllog.Host(fatal.Text), f.firstHost()))
+			log.Guess(cmp.Or(nccllog.Host(fatal.Text), f.firstHost()), fatal.Text).Advise(&found)
 			found.Evidence = append(found.Evidence, fatal.Evidence(file))
 			haveFatal = false
 		case k.kind == failNCCL:
-			found.Remedy = log.RemedyForUnknown(f.firstHost())
+			log.Guess(f.firstHost(), k.text).Advise(&found)
 		case k.kind == f.kinds[0].kind: // later failures follow from the first
 			found.Remedy = nccllog.UnknownRemedy(f.firstHost())
 		}

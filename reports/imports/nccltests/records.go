@@ -10,10 +10,12 @@ import (
 	"strings"
 
 	"busbw/collectives"
+	"busbw/reports/hardware"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 	"busbw/reports/textfmt"
 )
 
@@ -292,6 +294,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	case failure == "" && blk.isFollowed && blk.busbwHeader == nil && blk.runs() == 1 && blk.stopsEarly(run):
 		failure = "the test stopped after " + textfmt.Size(run.rows[w.Rows-1].size) + " without a message, and the next one began"
 		w.Fail(parser.Hang, failure, "repeat that test alone, with NCCL_DEBUG=INFO")
+		w.Retry = record.Retry{Name: nccllog.DebugName, Value: "INFO"}
 	case w.Rows > 0:
 		w.State = parser.NoSummary
 	case isUnreadable:
@@ -308,13 +311,11 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 		w.Notes = append(w.Notes, "the text has none of its rows")
 	case cause != nil:
 		w.Fail(parser.Hang, hung+"; "+cause.What, cause.Remedy)
-		w.Rank = rank
+		w.Rank, w.Retry = rank, cause.Retry
 	case len(w.Hosts) > 1:
 		w.Fail(parser.Hang, hung, record.SuspectNetwork)
-	case nccllog.ForbidsP2P(func(name string) string { return cmp.Or(s.NCCL.Env[name], blk.cmd.env[name], blk.exports[name]) }):
-		w.Fail(parser.Hang, hung, "peer access is off already: run busbw selftest, which tries the driver and shared memory")
 	default:
-		w.Fail(parser.Hang, hung, record.SuspectP2P+"; ACS and the IOMMU are the usual causes")
+		w.guessHangInNode(run.devices, func(name string) string { return cmp.Or(s.NCCL.Env[name], blk.cmd.env[name], blk.exports[name]) })
 	}
 	w.resolveCrash(&s.failures, failure)
 	if w.State == parser.Complete && w.Failed && !slices.ContainsFunc(run.rows, showsDifference) {
@@ -326,6 +327,30 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	}
 	if blk.err != "" && w.State == parser.Complete {
 		w.Notes = append(w.Notes, "the test reported: "+blk.err)
+	}
+}
+
+// guessHangInNode proposes to turn off the fastest path between the GPUs that the run may have used. setting returns "" if one is unset.
+func (w *testRun) guessHangInNode(devices []device, setting func(name string) string) {
+	const nvlsName = "NCCL_NVLS_ENABLE"
+	const minNVLSRanks = 3 // two GPUs gain nothing from multicast
+	test := ncclpath.Test{Op: w.Op, Nodes: 1, Ranks: len(devices)}
+	if len(devices) > 0 {
+		test.GPU = devices[0].name
+	}
+	gpu := hardware.GPUOf(test.GPU)
+	mayHaveSwitches := gpu.IsModule() || gpu.IsListed() && gpu.Form == 0 // as H20, whose name states no form
+	usesNVLS := test.Ranks >= minNVLSRanks && mayHaveSwitches && test.DependsOn(nvlsName) && setting(nvlsName) != "0"
+	switch {
+	case nccllog.ForbidsP2P(setting):
+		w.Fail(parser.Hang, hung, "peer access is off already: run busbw selftest, which tries the driver and shared memory")
+	case usesNVLS:
+		w.Fail(parser.Hang, hung, "suspect multicast over the NVSwitches first: try "+nvlsName+"=0, or run busbw selftest; "+
+			"the fabric manager is the usual cause")
+		w.Retry = record.Retry{Name: nvlsName, Value: "0"}
+	default:
+		w.Fail(parser.Hang, hung, record.SuspectP2P+"; ACS and the IOMMU are the usual causes")
+		w.Retry = record.Retry{Name: record.P2PDisableName, Value: "1"}
 	}
 }
 

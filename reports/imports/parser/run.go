@@ -24,6 +24,7 @@ type TestRun struct {
 	Cause      string           // Error without its remedy; empty if a finding has the details
 	Remedy     string           // what to do about Cause
 	Rank       record.CauseRank // of Cause
+	Retry      record.Retry     // of Remedy
 	EndedBy    string           // the error that ended it after some rows, if State is NoSummary
 	Beside     int              // runs that printed into the text at the same time, including this one
 	Average    *float64         // average busbw as printed, GB/s

@@ -46,6 +46,7 @@ func (j *Job) CheckEvents(s section.Section) (out []record.Finding) {
 			f.Got += "it cannot have slowed this test"
 		default:
 			f.Verdict, f.Got, f.Want, f.Remedy = record.Warn, f.Got+effect, "unset", "unset it and measure again before you suspect the hardware"
+			f.Retry = record.Retry{Name: setting.Name}
 		}
 		out = append(out, f)
 	}
@@ -210,7 +211,7 @@ func hasFailure(found []record.Finding, id string) bool {
 // messageFinding returns a finding about a message of NCCL. It names the usual cause, unless a finding has judged that cause.
 func (j *Job) messageFinding(node, line string, verdict record.Verdict, found []record.Finding) record.Finding {
 	f := record.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: verdict,
-		Got: "warning of unknown cause", Want: "no such message", Remedy: nccllog.UnknownRemedy(node),
+		Got: "warning of unknown cause", Want: "no such message", Remedy: j.NCCL.Guess(node, line).Remedy,
 		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}}}
 	d, ok := nccllog.Diagnose(line)
 	if c, isCompletion := nccllog.ParseCompletion(line); isCompletion && c.Failed() {
