@@ -45,6 +45,7 @@ func TestFlagsOverrideAs(t *testing.T) {
 		"--engine native": "--engine nccl", "--scope intra": "--scope global", "--inplace in": "--inplace both",
 	} {
 		want := mustParseRun(t, strings.Replace(defaultsOfNCCLTests, replaced, "", 1)+" --op reduce "+given)
+		want.Request.AsProgram = true
 		for _, line := range []string{as + given, given + as} {
 			if got := mustParseRun(t, line); !reflect.DeepEqual(got.Request, want.Request) {
 				t.Errorf("%s:\ngot  %+v\nwant %+v", line, got.Request, want.Request)
