@@ -80,6 +80,13 @@ func fillRandom(r *rand.Rand, v reflect.Value) {
 			v.Set(reflect.ValueOf(time.Unix(r.Int64N(4e9), r.Int64N(1e9)).UTC()))
 			return
 		}
+		if f, ok := v.Addr().Interface().(*record.Finding); ok { // many of its fields are not stored
+			f.Verdict = record.Warn
+			for _, text := range []*string{&f.ID, &f.Node, &f.Subject, &f.Got, &f.Want, &f.Remedy} {
+				fillRandom(r, reflect.ValueOf(text).Elem())
+			}
+			return
+		}
 		for i := range v.NumField() {
 			fillRandom(r, v.Field(i))
 		}
