@@ -126,9 +126,9 @@ func healthyInputs() []healthyInput {
 		{"link", writeLinkTests, []string{"report in"}, map[string]loss{
 			"killed":       editRecords("INCOMPLETE", func(r *record.Result) { r.Planned = 2 }),
 			"only latency": editRecords("--min", func(r *record.Result) { r.Op = "write_lat" })}},
-		{"start of pairs", storedBy(simulatePairs("")), []string{"report in", "import in"},
+		{"start of pairs", storedBy(simulatePairsBy("", 45)), []string{"report in", "import in"},
 			map[string]loss{"cut": keepRecords(50, "INCOMPLETE")}},
-		{"pairs", storedBy(simulatePairs("")), []string{"pairs --from in", "report in", "import in"},
+		{"pairs", storedBy(simulatePairsBy("", 45)), []string{"pairs --from in", "report in", "import in"},
 			map[string]loss{"cut": cutRecords("pairs of nodes"), "a node is emptied": dropNode(0), "over TCP": fallBack(0, toTCP),
 				"no GPUDirect": fallBack(0, withoutGPUDirect), "a port is emptied": dropPort(0)}},
 		{"pairs by a profile", storedBy(simulateH100Pairs), []string{"pairs --from in" + byProfile, "report in" + byProfile},
@@ -201,10 +201,12 @@ func simulateRun(flags string) simulation {
 	}
 }
 
-func simulatePairs(profile string) simulation {
+func simulatePairs(profile string) simulation { return simulatePairsBy(profile, 0) }
+
+func simulatePairsBy(profile string, minGBps float64) simulation {
 	return func(t *testing.T, c *simcluster.Cluster, path string) (_ string, err error) {
 		f := pairFlags{format: fmtutil.TableFormat}
-		f.PairTests, f.Output = defaultPairTests(), path
+		f.PairTests, f.Output, f.MinGBps = defaultPairTests(), path, minGBps
 		if f.Profile, err = optionalProfile(profile); err != nil {
 			t.Fatal(err)
 		}

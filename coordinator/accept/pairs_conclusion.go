@@ -345,12 +345,15 @@ func (in *Input) speedText() string {
 }
 
 // largestAllReduce returns the largest all_reduce over all nodes and its bus bandwidth in GB/s, or nil if none was
-// measured.
+// measured. Of equally large ones, that on NCCL counts, because jobs get its rate.
 func (in *Input) largestAllReduce() (best *record.Result, gbps float64) {
 	for i := range in.Results {
 		r := &in.Results[i]
 		if r.Op != collectives.AllReduce.String() || r.Scope != record.GlobalScope || r.Nodes < 2 ||
 			r.Error != "" || best != nil && (r.Bytes < best.Bytes || r.Nodes < best.Nodes) {
+			continue
+		}
+		if best != nil && r.Bytes == best.Bytes && r.Nodes == best.Nodes && best.OnNCCL() && !r.OnNCCL() {
 			continue
 		}
 		if v, ok := profile.Busbw(collectives.AllReduce, r.Ranks, r.Bytes, stats.Median(r.Seconds)); ok {

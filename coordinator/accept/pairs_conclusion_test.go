@@ -396,6 +396,7 @@ func TestLargestAllReduceIsTheLastValidOne(t *testing.T) {
 		"another operation": {func(r *record.Result) { r.Op = "broadcast" }, 0, 300},
 		"another scope":     {func(r *record.Result) { r.Scope = record.CrossScope }, 0, 300},
 		"an error":          {func(r *record.Result) { r.Error = "x" }, 0, 300},
+		"the native engine": {func(r *record.Result) { r.Engine = record.NativeEngine }, 200, 300},
 	} {
 		results := []record.Result{blockResult(strings.Fields("a b c"), 8, 1<<30, 300), blockResult(strings.Fields("a b c"), 8, 1<<30, 200)}
 		c.change(&results[1])

@@ -58,8 +58,23 @@ func (f *PairJudge) gapsOf(e *PairTable, open []record.Finding) (g pairGaps) {
 	}
 	g.unjudged = slices.Concat(paths.List(), noLimit, e.Table.Untested(),
 		[]string{openLimits(f.Profile, open), f.missingPorts(e.Table, tests), f.missingPairs(e.Table, tests)})
+	if g.doubt == "" && passesOnlyByPeers(e.Pairs, tests) {
+		g.unjudged = append(g.unjudged, rateGap)
+	}
 	g.unjudged = sliceutil.Distinct(g.unjudged) // the table and the profile may miss the same ports
 	return g
+}
+
+// rateGap is what a test without a reference leaves open.
+const rateGap = "the rate itself, because no limit of --min or a profile applies"
+
+// passesOnlyByPeers reports whether a test clears a node that has no reference. An acceptance says so itself, and a watch
+// judges only changes.
+func passesOnlyByPeers(r *pairs.Report, tests []record.Result) bool {
+	if len(tests) > 0 && tests[0].Verb != record.PairsVerb {
+		return false
+	}
+	return !sliceutil.All(r.Good(), r.HasReference)
 }
 
 // bandwidthTests returns the successful tests from which a table has its bandwidths. Of a history, these are the newest.

@@ -191,8 +191,10 @@ func TestPairsPassOnlyOnTheirPath(t *testing.T) {
 	}
 }
 
+// namesGap reports whether a conclusion names a gap, or none if it is "". That of a test without a limit does not count.
 func namesGap(c conclusion.Conclusion, gap string) bool {
-	return strings.Contains(c.Unjudged, gap) && (gap == "") == (c.Unjudged == "")
+	unjudged := strings.TrimSuffix(c.Unjudged, rateGap)
+	return strings.Contains(unjudged, gap) && (gap == "") == (unjudged == "")
 }
 
 func TestOnlyPlannedPairsAreMissed(t *testing.T) {

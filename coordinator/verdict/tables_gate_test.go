@@ -6,8 +6,34 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs/parse"
+	"busbw/reports/conclusion"
+	"busbw/reports/record"
 	"busbw/reports/textio"
 )
+
+// Nodes that are all slow alike pass a comparison with each other, so the conclusion must say that it was only that.
+func TestPairsWithoutAReferenceSayThatTheRateWasNotJudged(t *testing.T) {
+	for what, c := range map[string]struct {
+		limits   record.PairLimits
+		lineGBps float64
+		isJudged bool
+	}{
+		"no reference":        {},
+		"a minimum":           {limits: record.PairLimits{GBps: 45}, isJudged: true},
+		"at the line rate":    {lineGBps: 50, isJudged: true},
+		"below the line rate": {lineGBps: 100},
+	} {
+		e, _ := explainStored(pairTest("r", func(r *record.Result) {
+			r.Link, r.Memory, r.PairLimits = record.LinkTCP, record.MemoryHost, &c.limits
+			r.PairLimits.LineGBps = c.lineGBps
+		}), nil)
+		e.RequireVerdict()
+		isPartly := strings.HasSuffix(e.End.Nodes, conclusion.PartlyJudged)
+		if exitStatusOf(&e.End) != passes || (e.End.Unjudged == rateGap) == c.isJudged || isPartly == c.isJudged {
+			t.Errorf("%s: status %d: %q", what, exitStatusOf(&e.End), e.End.Rows())
+		}
+	}
+}
 
 func TestATablePassesALimitOnlyOnEvidence(t *testing.T) {
 	fiveNodes := func(head, row string) string {
