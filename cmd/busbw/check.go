@@ -21,6 +21,7 @@ import (
 	"busbw/rdma"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -268,13 +269,23 @@ func (f *checkFlags) checkCaptures(stdin io.Reader, errs io.Writer) ([]record.Fi
 		return nil, err
 	}
 	read := func(source textio.Source) capture.File { return capture.ReadFile(source, f.rate) }
-	return f.judgeCaptures(errs, tree.Name, sliceutil.Map(slices.Concat(tree.Files, tree.Archives), read)) // an archive may hide a fault
+	return f.judgeCaptures(errs, tree.Name, sliceutil.Map(slices.Concat(tree.Files, tree.Blanks), read)) // an archive may hide a fault
 }
 
 // judgeCaptures judges saved output. name stands for all files in errors.
 func (f *checkFlags) judgeCaptures(errs io.Writer, name string, files []capture.File) ([]record.Finding, error) {
-	for i := range files {
-		warn(errs, files[i].Warnings)
+	var ofNodes []capture.File
+	var documents []string // a README, or the script that has collected the output, stands for no node
+	for _, file := range files {
+		warn(errs, file.Warnings)
+		if !file.Named && inputs.IsDocument(file.Path) && errors.Is(file.Err, capture.ErrNothing) {
+			documents = append(documents, textfmt.Printable(file.Path))
+		} else {
+			ofNodes = append(ofNodes, file)
+		}
 	}
-	return capture.CheckFiles(files, capture.CheckOptions{Name: name, Gbps: f.rate, Judge: f.judge})
+	if documents != nil {
+		warn(errs, []string{"left out Markdown or source code without recognized output: " + textfmt.List(documents, 3)})
+	}
+	return capture.CheckFiles(ofNodes, capture.CheckOptions{Name: name, Gbps: f.rate, Judge: f.judge})
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/coordinator/verdict"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
@@ -74,7 +73,7 @@ func (f *reportFlags) showImported(out, errs io.Writer, files []string, set *inp
 			file.Text.Annotate(file.Records)
 		}
 	}
-	v := verdict.OfFiles(files, &set.Loaded, f.loadedProfile)
+	v := f.judge(files, set)
 	attached := conclusion.Attachments{Findings: attachedLimits(v.Limits, f.format), Final: &v.Conclusion}
 	if isStandaloneFormat(f.format) {
 		attached = v.Standalone()

@@ -255,3 +255,45 @@ func TestMapNamesNodesAfterDirectories(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyNodesAreUnverifiedInSavedOutput(t *testing.T) {
+	for extra, unverified := range map[string]string{
+		"README.md": "", "collect.sh": "", "gpu1/empty/": "", "gpu3/": "gpu3", "gpu3.txt": "gpu3", "gpu3/ibstat.txt": "gpu3",
+	} {
+		dir := t.TempDir()
+		write := func(name, text string) {
+			parent, file := filepath.Split(name)
+			must(t, os.MkdirAll(filepath.Join(dir, parent), 0o755))
+			if file != "" {
+				clitest.WriteFile(t, filepath.Join(dir, name), text)
+			}
+		}
+		write("gpu1/ibstat.txt", portOutput("Active", "LinkUp"))
+		write("gpu2/ibstat.txt", portOutput("Active", "LinkUp"))
+		write(extra, "Collected on Monday.")
+		want := exitOK
+		if unverified != "" {
+			want = exitFail
+		}
+		for _, command := range []string{"check --from ", "report "} {
+			out, errs, status := runHere(t, command+dir)
+			if status != want || strings.Contains(out, "unverified: "+unverified) != (unverified != "") {
+				t.Errorf("%swith %s: exit %d, expected %d\n%s%s", command, extra, status, want, out, errs)
+			}
+		}
+	}
+}
+
+func TestASweepThatHasNotMeasuredItsAdvicePassesNowhere(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "sweep")
+	must(t, os.CopyFS(dir, os.DirFS(filepath.Join(top, "docs", "examples", "sweep"))))
+	confirmations, _ := filepath.Glob(filepath.Join(dir, "confirm-*"))
+	for _, want := range []int{exitOK, exitFail} {
+		for _, command := range []string{"report ", "report --format csv ", "import ", "results show "} {
+			if out, errs, status := runHere(t, command+dir); status != want || strings.Contains(out, "all files:") {
+				t.Errorf("%s: exit %d, expected %d\n%.2000s%s", command, status, want, out, errs)
+			}
+		}
+		must(t, os.RemoveAll(confirmations[0]))
+	}
+}

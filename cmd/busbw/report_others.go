@@ -117,7 +117,7 @@ func (o *otherInputs) showTables(out io.Writer) error {
 
 func (o *otherInputs) showToolOutput(out, errs io.Writer, files []capture.File) error {
 	if err := checkFormat(o.check.format, o.check.formats().Names()); err != nil {
-		return err
+		return fmt.Errorf("for tool output: %w", err)
 	}
 	found, err := o.check.judgeCaptures(errs, o.name, files)
 	if err != nil {
@@ -129,7 +129,7 @@ func (o *otherInputs) showToolOutput(out, errs io.Writer, files []capture.File) 
 // prepareForReport does for busbw report what validate does for busbw pairs.
 func (f *pairFlags) prepareForReport() error {
 	if err := checkFormat(f.format, pairFormats().Names()); err != nil {
-		return err
+		return fmt.Errorf("for pairs: %w", err)
 	}
 	if err := readLeaves(&f.PairTests); err != nil {
 		return usageError{err}

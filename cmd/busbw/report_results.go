@@ -51,11 +51,23 @@ func (f *reportFlags) pairTablesOf(args []string, set *inputs.Set) (*parse.Input
 	return all.Input(strings.Join(args, ", "))
 }
 
+// judge returns the verdict on all files. A sweep that was stopped while it measured its advice has all launches of its variants, so
+// only their comparison shows that it is unfinished.
+func (f *reportFlags) judge(args []string, set *inputs.Set) verdict.FileVerdict {
+	v := verdict.OfFiles(args, &set.Loaded, f.loadedProfile)
+	for i := range set.Stored {
+		if _, t, _ := judgeStoredSweep(&set.Stored[i]); t != nil && t.Incomplete != "" {
+			v.Conclusion.MarkIncomplete(t.Incomplete)
+		}
+	}
+	return v
+}
+
 // showResults shows results, logs and stored reports. tables may be nil. The verdict on all files sets the exit status, so it follows
 // each view that ends otherwise.
 func (f *reportFlags) showResults(out, errs io.Writer, args []string, set *inputs.Set, tables *parse.Input) error {
 	noteRunning(errs, args, set)
-	v := verdict.OfFiles(args, &set.Loaded, f.loadedProfile)
+	v := f.judge(args, set)
 	if tables != nil && f.judgesPairs() {
 		return f.judgeAsPairs(out, errs, set, tables, &v)
 	}

@@ -18,6 +18,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/measure/sweeptest"
 	"busbw/reports/goldentest"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
@@ -205,7 +206,7 @@ func TestStoredSweepsGetSafeAdvice(t *testing.T) {
 
 	// The oldest sweeps still resume without a cluster.
 	clitest.WriteFile(t, "sweep/sweep.json", strings.Replace(manifest, `"confirms": true,`, "", 1))
-	s, err := measure.ReadSweep("sweep")
+	s, err := sweeptest.Read("sweep")
 	if err == nil {
 		_, err = measure.Sweep(t.Context(), measure.Setup{}, measure.SweepOptions{Manifest: s.Manifest, Dir: s.Dir, Resume: true})
 	}

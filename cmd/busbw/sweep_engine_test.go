@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/measure/sweeptest"
 )
 
 func TestNodesDecideTheEngineOfASweep(t *testing.T) {
@@ -85,7 +86,7 @@ func checkStoredEngine(t *testing.T, name, dir, engine string) {
 	t.Helper()
 	f := &sweepFlags{caseFlags: newCaseFlags()}
 	fl := f.newCommand().Flags()
-	s, err := measure.ReadSweep(dir)
+	s, err := sweeptest.Read(dir)
 	if err := cmp.Or(err, fl.Set("resume", dir), f.loadResumed(fl), f.plan(fl)); err != nil {
 		t.Fatal(name, err)
 	}

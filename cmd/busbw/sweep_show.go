@@ -44,27 +44,38 @@ func renderSweep(out io.Writer, t *compare.Tuning, format string) error {
 
 func sweepFormats() []string { return withPage(compare.TuningFormats()) }
 
-// showSweep renders the results so far of a sweep, says how to resume it, and returns its conclusion. That is nil if it has shown
-// nothing. It writes no file, because the sweep may still be running.
-func showSweep(out, errs io.Writer, stored *store.Output, format string) (*conclusion.Conclusion, error) {
-	dir := stored.Path
+// judgeStoredSweep compares the variants with the sweep's own margin. The comparison is nil if the baseline has no launch.
+func judgeStoredSweep(stored *store.Output) (*measure.SweepResult, *compare.Tuning, error) {
 	s, err := measure.SweepOf(stored)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	margin, err := percent(marginOf(&s.Manifest))
 	if err != nil {
-		return nil, fmt.Errorf("%s: its margin: %w", dir, err)
+		return nil, nil, fmt.Errorf("%s: its margin: %w", s.Dir, err)
 	}
 	t, err := judgeSweep(s, margin)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir, err)
+		return nil, nil, fmt.Errorf("%s: %w", s.Dir, err)
 	}
 	if t != nil {
 		t.Incomplete = s.Unfinished()
 		if t.Incomplete == "" && awaitsConfirmation(t) && s.Manifest.Budget == "" {
 			t.Incomplete = unconfirmedSweep
 		}
+	}
+	return s, t, nil
+}
+
+// showSweep renders the results so far of a sweep, says how to resume it, and returns its conclusion. That is nil if it has shown
+// nothing. It writes no file, because the sweep may still be running.
+func showSweep(out, errs io.Writer, stored *store.Output, format string) (*conclusion.Conclusion, error) {
+	dir := stored.Path
+	s, t, err := judgeStoredSweep(stored)
+	if err != nil {
+		return nil, err
+	}
+	if t != nil {
 		t.FollowUp, _ = new(clusterFlags).followUp(s, t)
 		if !stored.Lists(measure.NextMatrixName) {
 			t.FollowUp = "to get the sweep that could use it, run busbw sweep --resume " + textfmt.ShellQuote(dir)

@@ -88,7 +88,7 @@ func TestHistoriesOfSweep(t *testing.T) {
 			}
 			return
 		}
-		stored, err := ReadSweep(o.Dir)
+		stored, err := storedSweep(o.Dir)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +108,7 @@ func TestHistoriesOfSweep(t *testing.T) {
 		if _, err := resume(setupOn(repaired(t, h), io.Discard)); err != nil {
 			t.Fatalf("--resume: %v", err)
 		}
-		if stored, err = ReadSweep(o.Dir); err != nil {
+		if stored, err = storedSweep(o.Dir); err != nil {
 			t.Fatal(err)
 		}
 		all := sweepResults(stored)

@@ -179,7 +179,7 @@ func TestValuesOfASweep(t *testing.T) {
 		o.Budget, m.Launches, m.Seed, m.Flags = 90*time.Minute, 4, 77, map[string][]string{"sizes": {"1K", "4K"}}
 		began := time.Now().UTC()
 		_, err := Sweep(t.Context(), setupOn(sim, io.Discard), o)
-		stored, readErr := ReadSweep(o.Dir)
+		stored, readErr := storedSweep(o.Dir)
 		if err := errors.Join(err, readErr); err != nil {
 			t.Fatal(err)
 		}

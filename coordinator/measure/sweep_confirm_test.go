@@ -68,7 +68,7 @@ func TestHistoriesOfConfirmation(t *testing.T) {
 		}
 		outcome, next := judge(live, nil)
 		waits := end != nil && outcome == compare.Pending
-		if stored, again := judge(ReadSweep(o.Dir)); stored != outcome || again != next || outcome != want && !waits {
+		if stored, again := judge(storedSweep(o.Dir)); stored != outcome || again != next || outcome != want && !waits {
 			t.Fatalf("%s (%s), stored as %s (%s); expected %s: %v", outcome, next, stored, again, want, end)
 		}
 		o.Manifest, o.Resume = live.Manifest, true

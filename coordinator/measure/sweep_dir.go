@@ -227,19 +227,6 @@ func SweepOf(o *store.Output) (*SweepResult, error) {
 	return s, nil
 }
 
-// ReadSweep reads a sweep's directory. It writes nothing, because the sweep may still be running.
-func ReadSweep(dir string) (*SweepResult, error) {
-	m, err := ReadManifest(dir)
-	if err != nil {
-		return nil, err
-	}
-	s := &SweepResult{Dir: dir, Manifest: *m}
-	if err := s.readFiles(dir); err != nil {
-		return nil, err
-	}
-	return s, nil
-}
-
 func (s *SweepResult) readFiles(dir string) error {
 	for _, path := range variantPaths(dir, s.Manifest.Variants) {
 		t, err := readVariantFile(path)

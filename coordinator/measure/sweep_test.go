@@ -1,6 +1,7 @@
 package measure
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/settings"
+	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -56,10 +58,19 @@ func newSweepOptions(t *testing.T) SweepOptions {
 	return o
 }
 
+// storedSweep is sweeptest.Read, which this package cannot import.
+func storedSweep(dir string) (*SweepResult, error) {
+	set, err := inputs.Read([]string{dir}, inputs.Options{})
+	if len(set.Stored) == 0 || err != nil && !errors.Is(err, inputs.ErrNoResults) {
+		return nil, cmp.Or(err, errors.New(dir+" holds no sweep"))
+	}
+	return SweepOf(&set.Stored[0])
+}
+
 // launchCounts returns the number of stored launches of each variant, then of A/A: "6 6 6 2".
 func launchCounts(t *testing.T, dir string) string {
 	t.Helper()
-	s, err := ReadSweep(dir)
+	s, err := storedSweep(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

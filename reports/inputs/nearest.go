@@ -114,8 +114,8 @@ func (s *search) readLevel(top string, names []string) (below []string, err erro
 			return nil, err
 		}
 	}
-	s.documents = append(s.documents, sliceutil.Filter(others, isDocument)...)
-	return below, s.readLogs(slices.DeleteFunc(others, isDocument))
+	s.documents = append(s.documents, sliceutil.Filter(others, IsDocument)...)
+	return below, s.readLogs(slices.DeleteFunc(others, IsDocument))
 }
 
 func (s *search) unskipped(paths []string) []string {
@@ -152,8 +152,8 @@ func (s *search) readDumps(dir store.Directory) (bool, error) {
 	return true, s.add(s.collect(listedSource(dir.Path), new(store.MemoryBudget), parse))
 }
 
-// isDocument reports whether the last suffix is that of Markdown or source code. Schedulers name a job's log run.sh.o4711.
-func isDocument(path string) bool {
+// IsDocument reports whether the last suffix is that of Markdown or source code. Schedulers name a job's log run.sh.o4711.
+func IsDocument(path string) bool {
 	return slices.Contains([]string{
 		".md", ".markdown", ".mdx", ".rst", ".html", ".ipynb", ".sh", ".bash", ".zsh", ".csh", ".ps1", ".sbatch", ".slurm", ".pbs", ".lsf",
 		".py", ".pl", ".rb", ".awk", ".js", ".ts", ".go", ".rs", ".java", ".c", ".cc", ".cpp", ".cxx", ".cu", ".h", ".hpp", ".cuh",
@@ -216,7 +216,7 @@ func (s *search) withoutExtracts(logs []File) []File {
 // survey parses a file that is not part of the set, without keeping its records.
 func survey(path string) File {
 	f := File{Path: path, source: listedSource(path)}
-	if isDocument(path) || textio.IsBinary(path) {
+	if IsDocument(path) || textio.IsBinary(path) {
 		return f
 	}
 	if in, err := f.source.Open(); err == nil {
@@ -261,7 +261,7 @@ func (s *search) readOthers(name string) (isRead bool, err error) {
 			return false, nil
 		}
 	}
-	for _, file := range slices.Concat(t.Files, t.Archives) {
+	for _, file := range slices.Concat(t.Files, t.Blanks) {
 		isRead = s.Others.Read(file) || isRead
 	}
 	if isRead {

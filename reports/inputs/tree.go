@@ -16,7 +16,7 @@ import (
 type Tree struct {
 	Name     string          // of all arguments, for errors
 	Files    []textio.Source // in the order of the arguments, and then of their paths
-	Archives []textio.Source // and other files of directories that are no text; they read as empty
+	Blanks   []textio.Source // archives, other files that are no text, and empty subdirectories; they read as empty
 	Warnings []string
 }
 
@@ -49,6 +49,10 @@ func (t *Tree) addDirectory(name string, named map[string]bool) error {
 		}
 		files := slices.Concat(dir.Results, dir.Others, dir.Foreign)
 		omitted.addLinks(&dir, files)
+		isEmpty := len(files)+len(dir.Subdirectories)+len(dir.Links) == 0
+		if isEmpty && dir.Path != name && filepath.Dir(dir.Path) == filepath.Clean(name) { // the copy from its node may have failed
+			t.Blanks = append(t.Blanks, blankSource(dir.Path))
+		}
 		// The logs of a selftest lie beside the recording of its node.
 		if i := slices.Index(files, filepath.Join(dir.Path, filetree.InputsFile)); i >= 0 {
 			files = slices.Delete(files, i, i+1)
@@ -66,12 +70,15 @@ func (t *Tree) addDirectory(name string, named map[string]bool) error {
 			t.Files = append(t.Files, source)
 			continue
 		}
-		source.Open = func() (*textio.Text, error) { return textio.New(strings.NewReader(""), path) }
-		t.Archives = append(t.Archives, source)
+		t.Blanks = append(t.Blanks, blankSource(path))
 		omitted.add(omission{noun: "file", reason: "without text", maxNames: maxNames}, []string{path})
 	}
 	t.Warnings = append(t.Warnings, omitted.warning(name)...)
 	return nil
+}
+
+func blankSource(path string) textio.Source {
+	return textio.Source{Path: path, Open: func() (*textio.Text, error) { return textio.New(strings.NewReader(""), path) }}
 }
 
 // isArchive reports whether a file has a format that package textio refuses.

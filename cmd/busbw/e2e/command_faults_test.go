@@ -14,7 +14,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
-	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/sweeptest"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -163,7 +163,7 @@ func (c *faultCluster) awaitResult(file string, nodes ...string) {
 // checkSweep checks that a sweep has all its launches, and that no setting failed.
 func (c *faultCluster) checkSweep(dir string) {
 	c.t.Helper()
-	s, err := measure.ReadSweep(filepath.Join(c.dir, dir))
+	s, err := sweeptest.Read(filepath.Join(c.dir, dir))
 	if err != nil {
 		c.t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/sweeptest"
 	"busbw/reports/record"
 )
 
@@ -66,7 +66,7 @@ func TestSweepUnsetsAVariableOfAFile(t *testing.T) {
 		{engine: "native", home: "NCCL_ALGO=Tree\n"},
 	} {
 		dir, output := withConfFile(t, c.home, "sweep --aa 0 --launches 2 --output s --env NCCL_ALGO= --engine "+c.engine, "NCCL_CONF_FILE="+c.named)
-		s, err := measure.ReadSweep(filepath.Join(dir, "s"))
+		s, err := sweeptest.Read(filepath.Join(dir, "s"))
 		if err != nil || len(s.Trials()) != 2 {
 			t.Fatalf("%+v: %v\n%s", c, err, output)
 		}

@@ -13,6 +13,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/sweeptest"
 	"busbw/reports/record"
 )
 
@@ -139,7 +140,7 @@ func TestSweepOfLibraries(t *testing.T) {
 	clitest.WriteFile(t, matrix, "engine: nccl\nvariants: [{name: new, env: {library: "+trusted+"}}, {name: local, env: {register: local}}, "+
 		"{name: efa, env: {FI_PROVIDER: efa}}, {name: elsewhere, env: {library: /opt/libnccl.so.2}}, {name: graph, env: {graphs: 2}}]")
 	dir, output, status := runOn(t, seed, key, "sweep --aa 0 --launches 2 --output s --matrix "+matrix)
-	s, err := measure.ReadSweep(filepath.Join(dir, "s"))
+	s, err := sweeptest.Read(filepath.Join(dir, "s"))
 	if status != exitOK || err != nil {
 		t.Fatalf("exit %d, %v: %s", status, err, output)
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/sweeptest"
 	"busbw/reports/compare"
 	"busbw/reports/store"
 )
@@ -179,7 +179,7 @@ func TestSweepKeepsTheBasesAlgorithm(t *testing.T) {
 	if out, errs, status := clitest.Run(t, append(args, dir)...); status != exitOK {
 		t.Fatalf("exit %d\n%s%s", status, out, errs)
 	}
-	s, err := measure.ReadSweep(dir)
+	s, err := sweeptest.Read(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

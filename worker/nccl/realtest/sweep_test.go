@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/coordinator/measure"
+	"busbw/coordinator/measure/sweeptest"
 	"busbw/reports/compare"
 	"busbw/reports/record"
 )
@@ -27,7 +27,7 @@ func (m machine) sweep(line string, more ...string) map[string]variant {
 	if err := json.Unmarshal([]byte(o.stdout), &report); err != nil || o.status != 0 {
 		m.Fatalf("exit %d, %v\n%s", o.status, err, o.all)
 	}
-	stored, err := measure.ReadSweep(filepath.Join(o.dir, "sweep"))
+	stored, err := sweeptest.Read(filepath.Join(o.dir, "sweep"))
 	if err != nil {
 		m.Fatal(err)
 	}
