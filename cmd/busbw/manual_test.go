@@ -167,7 +167,7 @@ func (p *page) measureHere(t *testing.T, args []string) error {
 // There are two only if the command judges the machine that runs the test.
 func expectedStatuses(line string) []int {
 	switch {
-	case strings.Contains(line, "--from docs/examples/"), strings.Contains(line, "docs/examples/acceptance"): // each has a fault
+	case regexp.MustCompile(`(--from docs/examples/|docs/examples/(acceptance|pairs\.txt))`).MatchString(line): // each has a fault
 		return []int{exitFound}
 	case regexp.MustCompile(`^busbw run .*--profile hgx-`).MatchString(line): // the tests see no GPUs
 		return []int{exitFound}
