@@ -16,14 +16,14 @@ func resultsKind() atomicfile.Kind {
 var errForeignLine = errors.New("a line of another program")
 
 // isResultsFile reports whether a file has a valid record and no JSON of another program. Damaged lines may be among the
-// records. A file that was cut off within its first record counts too.
+// records. A file that was cut off within its first record counts too, and so does a compressed file without text.
 func isResultsFile(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
 		return false
 	}
 	defer f.Close()
-	var hasRecord, hasOther, isBegun bool
+	var hasRecord, hasOther bool
 	err = eachLine(f, path, func(_ int, line []byte, complete bool) error {
 		switch {
 		case IsRecords(line) && hasRecord:
@@ -32,14 +32,13 @@ func isResultsFile(path string) bool {
 		case !IsRecords(line) && json.Valid(line):
 			return errForeignLine
 		case !complete && beginsRecord(line):
-			isBegun = true
 		default:
 			hasOther = true
 		}
 		return nil
 	})
 	_, isCut := errors.AsType[*truncatedError](err)
-	return (err == nil || isCut) && (hasRecord || (isBegun || isCut) && !hasOther)
+	return (err == nil || isCut) && (hasRecord || !hasOther)
 }
 
 func isRecord(line []byte) bool {
