@@ -165,8 +165,7 @@ func withPage(formats []string) []string { return append(formats, fmtutil.HTMLFo
 
 // failGate is gateError for a regression that leaves no rows to compare.
 func failGate(errs io.Writer, gate *compare.Gate, regression string) error {
-	gate.Regressions = []string{regression}
-	gate.Conclusion.Fail(regression)
+	*gate = compare.LostGate(regression)
 	return gateError(errs, gate)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/reports/record/cmdline"
+	"busbw/reports/textfmt"
 )
 
 // An mpirunHint gives busbw's way to say what some flags of mpirun say.
@@ -53,7 +54,8 @@ func refuseMpirunArgs(root *cobra.Command, args []string) error {
 			_, used = getoptFlag(cmd.Flags(), args) // its value may look like anything
 		default:
 			if p := programIn(word); p.isSet() {
-				return usageError{fmt.Errorf("busbw starts no program of nccl-tests, but measures as it does: busbw run --as %s", p.name)}
+				return usageError{fmt.Errorf("busbw starts no program of nccl-tests, but measures as it does: busbw run --as %s",
+					textfmt.ShellQuote(p.name))}
 			}
 		}
 		args = args[used:]

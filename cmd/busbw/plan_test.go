@@ -220,7 +220,7 @@ func TestPlanLikeAcceptance(t *testing.T) {
 
 func TestPlanRefusesLogsWithoutRows(t *testing.T) {
 	_, errs, status := clitest.Run(t, "plan", "--like", describeIn(t, "# nThread 1 nGpus 1\n 8 2 float sum\n"), "--nodes", "8")
-	if status != exitFail || strings.Count(errs, "\n") != 1 || !strings.Contains(errs, "results file of a busbw run") {
+	if status != exitFail || !strings.Contains(errs, "c.yaml:2") || !strings.HasSuffix(errs, "a busbw run, or an nccl-tests log\n") {
 		t.Errorf("status %d: %s", status, errs)
 	}
 }

@@ -54,9 +54,6 @@ func TestOnePlaceForEachJob(t *testing.T) {
 		"yaml.Unmarshal": decode, "yaml.UnmarshalWithOptions": decode, "yaml.NewDecoder": decode,
 	}
 	inspectProgram(t, func(path string, n ast.Node) {
-		if path == "worker/runner/nccl_logcopy.go" { // a log that is read while it grows, as NCCL's own
-			return
-		}
 		if s, ok := n.(*ast.SelectorExpr); ok {
 			if name := types.ExprString(s); !strings.HasPrefix(path, places[name]) {
 				t.Errorf("%s uses %s: that is the job of %s", path, name, places[name])
@@ -102,9 +99,6 @@ var beforeValue = regexp.MustCompile(`(?:\bbusbw (?:(?:profile|results) show|rep
 // A variable that holds its result is named quoted.
 func TestPrintedCommandsAreQuoted(t *testing.T) {
 	inspectProgram(t, func(path string, n ast.Node) {
-		if path == "coordinator/settings/statements.go" { // translates Python for the parser of scripts, and prints nothing
-			return
-		}
 		check := func(before string, value ast.Expr) {
 			_, isLiteral := value.(*ast.BasicLit)
 			if code := types.ExprString(value); beforeValue.MatchString(before) && !isLiteral && !strings.Contains(code, "ShellQuote(") &&

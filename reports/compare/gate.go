@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,6 +24,23 @@ type Gate struct {
 	Hidden      string                // of a pass: the losses beyond the threshold that noise could hide
 	FasterFiles []string              // of a History: those to move out of its directory to accept the loss
 	Conclusion  conclusion.Conclusion // that of the comparison, with what follows from the threshold
+}
+
+// LostGate returns the gate of a regression that leaves no rows to compare.
+func LostGate(regression string) Gate {
+	g := Gate{Regressions: []string{regression}}
+	g.Conclusion.Fail(regression)
+	return g
+}
+
+// End completes the conclusion for a format that has no other place for the outcome. err has ended the comparison, and may be nil.
+func (g *Gate) End(err error) {
+	switch c := &g.Conclusion; {
+	case c.Failed():
+		c.Fail(cmp.Or(textfmt.Some(g.Regressions), c.Data, "the comparison failed"))
+	case err != nil:
+		c.MarkIncomplete(err.Error())
+	}
 }
 
 // ApplyGate judges whether a variant takes longer than the baseline by the fraction by.

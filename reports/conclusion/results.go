@@ -93,7 +93,7 @@ func summarize(results []record.Result) (c Conclusion, failure string) {
 	case wrong:
 		c.Propose(StepAfterWrongData(results))
 	case failure != "" && !canRepeat: // the flags of busbw are of no use for another tool's results
-		c.Propose(StepCorrect, "busbw import on the log shows how each test ended; fix the cause and measure again")
+		c.Propose(StepCorrect, "busbw report on the log shows how each test ended; fix the cause and measure again")
 	case failure != "":
 		c.Propose(StepAfterErrors(results))
 	case slow || slowNetwork != nil:

@@ -97,7 +97,7 @@ func (j *Job) addRun(run *Run, hasWrongRows bool) {
 		}
 	}
 	p := Problem{Finding: record.Finding{
-		ID: findingid.TestFailure, Subject: "the test", Verdict: record.Fail, Remedy: "busbw import shows the test's results",
+		ID: findingid.TestFailure, Subject: "the test", Verdict: record.Fail, Remedy: "busbw report shows the test's results",
 		Evidence: []record.Evidence{nccllog.Quote{Text: run.Tool, Line: run.Line}.Evidence("the log")},
 	}}
 	if len(run.Hosts) == 1 && run.RanksFrom == parser.Listed {

@@ -218,7 +218,7 @@ func TestPlatformMatrix(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := topo.Read("n", fstest.MapFS{}, gpus, "")
+		m := topo.Read("n", topo.Tree{Root: fstest.MapFS{}}, gpus, "")
 		if err := m.Check(); err != nil || len(m.GPUs) != 8 || len(m.Bonds) != 28 {
 			t.Fatalf("%s: %d GPUs, %d bonds, %v", gpus[0].Name, len(m.GPUs), len(m.Bonds), err)
 		}

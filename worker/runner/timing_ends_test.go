@@ -133,7 +133,7 @@ func TestWhenEachIterationIsTimed(t *testing.T) {
 	} {
 		req := likeNCCLTests(t)
 		change(req)
-		if r := oneCase(t, req, []int{1})(); r.EndsOnly || r.Batch != 0 || len(r.Seconds) != 20 {
+		if r := oneCase(t, req, []int{1})(); r.EndsOnly || (r.Batch != 0) != (name == "-G") || len(r.Seconds) != 20 {
 			t.Errorf("%s: ends only %t, %d samples, a batch of %d", name, r.EndsOnly, len(r.Seconds), r.Batch)
 		}
 	}
