@@ -108,7 +108,7 @@ func dimension(r *record.Result, what string) string {
 		return scheduleOf(r)
 	}
 	if _, ok := r.Config[what]; ok || strings.HasPrefix(what, "NCCL_") && r.Setting(what) != "" {
-		return record.RedactValue(what, r.Setting(what))
+		return settingText(r, what)
 	}
 	switch what { // busbw's own results have these elsewhere
 	case loggedNCCLVersion:
@@ -117,6 +117,25 @@ func dimension(r *record.Result, what string) string {
 		return cmp.Or(r.Effective[record.GPUModel], unset)
 	}
 	return unset
+}
+
+// settingText returns the value of a setting. If the nodes differ, it counts those with each value, so that a change on some shows.
+func settingText(r *record.Result, name string) string {
+	value := r.Setting(name)
+	if value != record.DiffersByNode {
+		return record.RedactValue(name, value)
+	}
+	var parts []string
+	counts := r.NodesByValue(name)
+	for _, own := range slices.Sorted(maps.Keys(counts)) {
+		if own != "" {
+			parts = append(parts, record.RedactValue(name, own)+" on "+textfmt.Count(counts[own], "node"))
+		}
+	}
+	if n := counts[""]; n > 0 {
+		parts = append(parts, unset+" on "+textfmt.Count(n, "node"))
+	}
+	return cmp.Or(strings.Join(parts, " / "), value)
 }
 
 // scheduleOf returns which form of a native ring, tree or chain ran, or "" for any other result. Earlier releases had

@@ -33,6 +33,31 @@ func TestEachDimensionIsADifference(t *testing.T) {
 	}
 }
 
+func TestSettingsThatDifferBetweenNodes(t *testing.T) {
+	side := func(values string) records { // one digit for each node; 0 is unset
+		return records{taking(1, asNCCL, func(r *record.Result) {
+			r.Hosts = nil
+			for node, value := range values {
+				r.Hosts = append(r.Hosts, string('a'+rune(node)))
+				if value != '0' {
+					r.Defaults = append(r.Defaults, record.NodeSetting{Name: "NCCL_IB_TC", Value: string(value), Nodes: []int{node}})
+				}
+			}
+			r.MergeDefaults()
+		})}
+	}
+	for _, c := range []struct{ a, b, want string }{
+		{"448", "448", "[]"},
+		{"448", "844", "[]"},
+		{"004", "008", "[{NCCL_IB_TC [4 on 1 node / (unset) on 2 nodes 8 on 1 node / (unset) on 2 nodes] false}]"},
+		{"448", "488", "[{NCCL_IB_TC [4 on 2 nodes / 8 on 1 node 4 on 1 node / 8 on 2 nodes] false}]"},
+		{"444", "440", "[{NCCL_IB_TC [4 4 on 2 nodes / (unset) on 1 node] false}]"},
+	} {
+		got := mustCompare(t, []Side{{"a", side(c.a)}, {"b", side(c.b)}}, CompareOptions{})
+		expectListed(t, c.a+" and "+c.b, c.want, got.Differ)
+	}
+}
+
 func TestWhatIsNoDifference(t *testing.T) {
 	mean := func(r *record.Result) { r.Average = record.AverageMean }
 	processes := func(r *record.Result) { r.Engine, r.Layout = record.NCCLEngine, record.Processes }

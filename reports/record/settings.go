@@ -96,6 +96,25 @@ func (r *Result) SettingOn(node int, name string) string {
 	return ""
 }
 
+// NodesByValue returns how many nodes have each value of a variable that is DiffersByNode. The value "" counts those that lack it.
+// It returns nil if the result does not have all values.
+func (r *Result) NodesByValue(name string) map[string]int {
+	counts, rest := map[string]int{}, len(r.Hosts)
+	for _, s := range r.Defaults {
+		if s, isApplied := r.applied(s); isApplied && s.Name == name {
+			counts[s.Value] += len(s.Nodes)
+			rest -= len(s.Nodes)
+		}
+	}
+	if _, isPartial := counts[DiffersByNode]; isPartial || len(counts) == 0 {
+		return nil
+	}
+	if rest > 0 {
+		counts[""] += rest
+	}
+	return counts
+}
+
 // IsSetByNodes reports whether a variable comes from the nodes, and not from the job.
 func (r *Result) IsSetByNodes(name string) bool {
 	return slices.ContainsFunc(r.Defaults, func(s NodeSetting) bool { return s.Name == name })
