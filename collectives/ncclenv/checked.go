@@ -3,7 +3,7 @@ package ncclenv
 import "fmt"
 
 // Checked is a variable on which the checks and the topology of a node depend. They can look up no others, and a coordinator
-// sends exactly these to its workers, so that a node is judged alike with and without --join.
+// sends exactly these to its workers, so that the ports are judged alike with and without --join.
 type Checked int
 
 // The variables.

@@ -65,8 +65,8 @@ const environmentSource = "the environment"
 // appliedSettings returns the settings of the files, without those to which the job gives another value.
 func (s *snapshot) appliedSettings() ncclenv.Settings {
 	applied := slices.DeleteFunc(s.fileSettings(), func(x ncclenv.Setting) bool {
-		i := slices.Index(ncclenv.CheckedNames(), x.Name)
-		return i >= 0 && shownValue(x.Name, s.ncclValue(ncclenv.Checked(i))) != x.Value
+		value, isSet := s.opts.Settings[x.Name]
+		return isSet && shownValue(x.Name, value) != x.Value
 	})
 	const name = ncclenv.TopoFileName
 	if file := s.ncclValue(ncclenv.CheckedTopoFile); file != "" && applied.Get(name).Name == "" {

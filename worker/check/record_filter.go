@@ -214,6 +214,11 @@ const (
 // the variables with which the checks find them in the recording.
 func (s *snapshot) putNCCLFiles(files *recording.Recorder, env map[string]string) map[string]string {
 	recorded := map[string]string{}
+	for _, x := range s.NCCLSettings(map[string]string{ncclenv.ConfFileName: env[ncclenv.ConfFileName]}) {
+		if value, isOverridden := env[x.Name]; isOverridden && x.File != "" && isShown(x) && x.Name != ncclenv.ConfFileName {
+			recorded[x.Name] = record.RedactHomes(shownValue(x.Name, value))
+		}
+	}
 	for _, name := range ncclenv.CheckedNames() {
 		if value, isSet := env[name]; isSet && name != ncclenv.ConfFileName {
 			recorded[name] = value
