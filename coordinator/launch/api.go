@@ -74,7 +74,6 @@ type NodeInfo struct {
 	Host  string    `json:"host"`
 	Job   string    `json:"job,omitempty"` // the running job, if any
 	Busy  *Activity `json:"busy,omitempty"`
-	GPUs  int       `json:"gpus,omitempty"`  // NVIDIA GPUs on its PCI bus
 	Tuner bool      `json:"tuner,omitempty"` // it can apply Spec.Tuner
 	// Defaults are the variables that it sets for a job that sets none.
 	Defaults []settings.FileSetting `json:"defaults,omitempty"`

@@ -28,7 +28,6 @@ import (
 func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 	info := launch.NodeInfo{Host: a.self.Host, Defaults: defaults()}
 	_, info.Tuner = tuner.Installed()
-	info.GPUs = node.CountNVIDIA(os.DirFS("/"))
 	a.mu.Lock()
 	info.Busy = a.activity()
 	a.mu.Unlock()
