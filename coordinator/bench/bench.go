@@ -125,7 +125,7 @@ func (b *Bench) Open(ctx context.Context, session commander, req *Request) (fact
 			textfmt.Clean(replies[i].Version, cluster.MaxVersion))
 		b.notes, facts = append(b.notes, mixed), append(facts, mixed)
 	}
-	facts = append(append(facts, b.collectDefaults(replies)...), b.chooseTransport(replies)...)
+	facts = slices.Concat(facts, b.collectDefaults(replies), b.chooseTransport(replies), b.noteBlanksInHCAList())
 	if len(b.Calibration.limits) != len(replies) || b.Calibration.gpu != b.gpu {
 		b.Calibration = Calibration{gpu: b.gpu, chosen: b.Calibration.chosen, Straggler: b.Calibration.Straggler}
 	}

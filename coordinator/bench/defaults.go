@@ -42,7 +42,6 @@ func (b *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
 			d.nccl = append(d.nccl, v)
 		}
 	}
-	b.noteBlanksInHCAList()
 	if slices.Equal(b.req.Engines, []string{record.NCCLEngine}) {
 		return d.nccl.Lines(hosts)
 	}
@@ -50,7 +49,9 @@ func (b *Bench) collectDefaults(nodes []launch.OpenReply) (facts []string) {
 }
 
 // noteBlanksInHCAList warns if NCCL gets a list of devices of which it matches only a part. A runner warns only when it opens ports.
-func (b *Bench) noteBlanksInHCAList() {
+// It returns the notes that are new, as header lines.
+func (b *Bench) noteBlanksInHCAList() (facts []string) {
+	known := len(b.notes)
 	lists := []string{b.req.NCCL[ncclenv.HCAName]}
 	for _, s := range b.defaults.nccl {
 		if s.Name == ncclenv.HCAName {
@@ -62,6 +63,7 @@ func (b *Bench) noteBlanksInHCAList() {
 			b.notes = textfmt.AppendUnique(b.notes, textfmt.Clean(list.BlanksWarning(), maxNoteLen))
 		}
 	}
+	return append(facts, b.notes[known:]...)
 }
 
 // groupByValue returns each distinct setting of the nodes, with the nodes that have it.

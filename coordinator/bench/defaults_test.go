@@ -56,8 +56,10 @@ func TestWarnsOfBlanksInTheListOfDevices(t *testing.T) {
 		if value != "(none)" {
 			b.req.NCCL[name] = value
 		}
-		if b.collectDefaults(inFile); len(b.notes) != want {
-			t.Errorf("with %s for the job: notes %q", value, b.notes)
+		b.collectDefaults(inFile)
+		printed := b.noteBlanksInHCAList()
+		if again := b.noteBlanksInHCAList(); len(b.notes) != want || !slices.Equal(printed, b.notes) || again != nil {
+			t.Errorf("with %s for the job: notes %q, lines %q and %q", value, b.notes, printed, again)
 		}
 	}
 }
