@@ -20,11 +20,20 @@ type Abilities struct {
 	QueuePairs     bool   // they have RDMA ports with RC queue pairs
 }
 
+// SurveyScope selects what a survey opens.
+type SurveyScope int
+
+// The scopes of a survey.
+const (
+	SurveyAll  SurveyScope = iota
+	SurveyGPUs             // no RDMA device, whose faults NCCL may survive; Abilities.QueuePairs is false
+)
+
 // Survey returns the abilities of each node. It replaces Open: nothing can be measured on the launch afterwards.
-func (b *Bench) Survey(ctx context.Context, session commander) ([]Abilities, error) {
+func (b *Bench) Survey(ctx context.Context, session commander, scope SurveyScope) ([]Abilities, error) {
 	b.session = session
-	opened, err := ask[launch.OpenReply](ctx, b, launch.KindOpen,
-		func(int) any { return launch.OpenBody{Token: b.Token, GPUs: true} }, commandGrace)
+	body := launch.OpenBody{Token: b.Token, GPUs: true, OnlyBarriers: scope == SurveyGPUs, BarriersOverTCP: scope == SurveyGPUs}
+	opened, err := ask[launch.OpenReply](ctx, b, launch.KindOpen, func(int) any { return body }, commandGrace)
 	if err != nil {
 		return nil, err
 	}

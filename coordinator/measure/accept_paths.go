@@ -94,7 +94,7 @@ func (a *acceptRun) survey(ctx context.Context, members []cluster.Member) ([]clu
 			return err
 		}
 		defer closeKeepingError(session, &err)
-		all, err := b.Survey(ctx, session)
+		all, err := b.Survey(ctx, session, bench.SurveyAll)
 		a.abilities = map[string]bench.Abilities{}
 		for i := range all {
 			a.abilities[members[i].ID] = all[i]

@@ -114,7 +114,7 @@ func (l *launcher) chooseTest(
 	if o.Request.OnNCCL() && c.isJudged(asked) {
 		return Choice{}, nil
 	}
-	if c.abilities, err = l.surveyOnce(ctx, nodes, cmp.Or(c.OnNCCL, o.Request)); err != nil {
+	if c.abilities, err = l.surveyOnce(ctx, nodes, cmp.Or(c.OnNCCL, o.Request), bench.SurveyAll); err != nil {
 		return c.decline(obstacleOfError(err)), ctx.Err()
 	}
 	if asked.path = c.pathOf(o.Request, trial); c.isJudged(asked) {
@@ -140,14 +140,15 @@ func (l *launcher) chooseTest(
 }
 
 // surveyOnce returns the abilities of the members, from a launch that does not count.
-func (l *launcher) surveyOnce(ctx context.Context, nodes []launch.Node, req *bench.Request) (all []bench.Abilities, err error) {
+func (l *launcher) surveyOnce(ctx context.Context, nodes []launch.Node, req *bench.Request,
+	scope bench.SurveyScope) (all []bench.Abilities, err error) {
 	session, b, err := l.start(ctx, l.members, nodes, req)
 	l.nextLaunch = 0
 	if err != nil {
 		return nil, err
 	}
 	defer closeKeepingError(session, &err)
-	return b.Survey(ctx, session)
+	return b.Survey(ctx, session, scope)
 }
 
 // fitCandidate narrows a candidate to the tests that the nodes can run, or returns why there are none.

@@ -30,7 +30,7 @@ func (s *sweep) chooseEngine(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	abilities, err := s.surveyOnce(ctx, nodes, auto.OnNCCL)
+	abilities, err := s.surveyOnce(ctx, nodes, auto.OnNCCL, bench.SurveyGPUs)
 	if err != nil {
 		return "", cmp.Or(ctx.Err(), fmt.Errorf("looking for GPUs and NCCL: %w", err))
 	}

@@ -162,6 +162,12 @@ func testRunsWhereNCCLRuns(t *testing.T) {
 			t.Errorf("%+v: ceiling %+v, counters %+v", c, r.Limit, r.Counters)
 		}
 	}
+	s.enter("NCCL_SOCKET_IFNAME=bond0 busbw sweep --ssh 10.1.0.1,10.1.0.2 --sizes 1K -n 2 -w 1 --launches 2 --aa 0 --env NCCL_ALGO=Tree", 0)
+	putOnNodes("etc/nccl.conf", "NCCL_IB_HCA=mlx5_0, mlx5_1\n")
+	const blanks = "NCCL_IB_HCA has blanks"
+	if said, _ := measure(run + " --as all_reduce_perf"); strings.Count(said, blanks) != 1 {
+		t.Errorf("expected one warning of the blanks: %s", said)
+	}
 }
 
 func testOtherProcesses(t *testing.T) {
