@@ -56,8 +56,8 @@ func (f *reportFlags) pairTablesOf(args []string, set *inputs.Set) (*parse.Input
 func (f *reportFlags) judge(args []string, set *inputs.Set) verdict.FileVerdict {
 	v := verdict.OfFiles(args, &set.Loaded, f.loadedProfile)
 	for i := range set.Stored {
-		if _, t, _ := judgeStoredSweep(&set.Stored[i]); t != nil && t.Incomplete != "" {
-			v.Conclusion.MarkIncomplete(t.Incomplete)
+		if _, t, _ := judgeStoredSweep(&set.Stored[i]); t != nil {
+			v.AddSweep(t)
 		}
 	}
 	return v

@@ -5,6 +5,7 @@ import (
 
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
+	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
@@ -62,6 +63,13 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	c.AddNote(loaded.Ends.Unlisted())
 	c.FillIn(v.Limits.wordForFiles)
 	return v
+}
+
+// AddSweep adds what only the comparison of a stored sweep shows: that it has not measured its advice.
+func (v *FileVerdict) AddSweep(t *compare.Tuning) {
+	if t.Incomplete != "" {
+		v.Conclusion.MarkIncomplete(t.Incomplete)
+	}
 }
 
 // addUnfinished adds the runs, sweeps and acceptances that have not stored all that they planned.
