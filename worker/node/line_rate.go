@@ -19,8 +19,11 @@ const (
 // ClaimedRate returns the speed of an interface in GB/s, converted from the Mbit/s of /sys/class/net/*/speed
 // (Documentation/ABI/testing/sysfs-class-net), or 0 if it has none. That of a virtual interface may be made up.
 func ClaimedRate(root fs.FS, iface string) float64 {
+	if iface == "" {
+		return 0
+	}
 	mbit, err := strconv.ParseFloat(rdma.ReadAttr(root, path.Join(interfacesDir, iface), "speed"), 64)
-	if iface == "" || err != nil || !(mbit > 0) {
+	if err != nil || !(mbit > 0) {
 		return 0
 	}
 	return mbit / 8 / 1000

@@ -242,8 +242,9 @@ func TestSelftestRecordsNoSecret(t *testing.T) {
 	root := expectReplay(t, dir, m)
 	found := strings.Join(verdicts(t, replayed(t, root, "check")), "\n")
 	expectAll(t, found, "fail gpu-memory GPU 0", "gpu-xid", "fail kernel-memory MC2", "warn shm")
-	if code, _, errs := outside(t, dir, "check", "--from", filepath.Dir(root)); code == 1 { // it reads the logs, and not the recording
-		t.Error(errs)
+	// It reads the logs, and not the recording, which has the faults.
+	if code, out, errs := outside(t, dir, "check", "--from", filepath.Dir(root), "--format", "status"); code == 3 || out == "" {
+		t.Errorf("exit status %d\n%s%s", code, out, errs)
 	}
 	archive := readSelftest(t, dir)
 	expectAll(t, archive.text("phys_switch_id"), "kept-attribute")
