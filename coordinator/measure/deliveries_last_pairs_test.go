@@ -42,7 +42,7 @@ func (a *siteAcceptance) addSoakFault(kind simcluster.FaultKind) {
 	withSoak(a)
 	r := rand.New(rand.NewPCG(a.Seed, 4))
 	f := a.AddFault(kind)
-	f.InSoak, f.Share, f.From = true, 0.3+0.5*r.Float64(), []time.Duration{0, 30, 90, 600, 1770, 1790}[r.IntN(6)]*time.Second
+	f.InSoak, f.Share, f.From = true, 0.3+0.5*r.Float64(), time.Duration([]int{0, 30, 90, 600, 1770, 1790}[r.IntN(6)])*time.Second
 }
 
 func cableInSoak(a *siteAcceptance) { a.addSoakFault(simcluster.LateCable) }

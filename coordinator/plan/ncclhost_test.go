@@ -51,7 +51,8 @@ func mustParseOp(t *testing.T, name string) collectives.Op {
 	return op
 }
 
-// Each run alone predicts the others of its series: other numbers of nodes or, on one node, other operations.
+// Each run alone predicts the others of its series: other numbers of nodes or, on one node, other operations. A rooted operation
+// predicts only rooted ones.
 func TestLikeCoversPublishedPCIeHosts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it takes 46 fits")
@@ -65,8 +66,14 @@ func TestLikeCoversPublishedPCIeHosts(t *testing.T) {
 				layouts = map[string]*Cluster{"from the log": nil, "with --network": frontera.withPorts(t, run)}
 			}
 			for basis, layout := range layouts {
-				f := mustFitNCCL(t, run, layout)
+				f, err := fitNCCL(newSample(run, record.NCCLEngine, []collectives.Op{mustParseOp(t, run[0].Op)}), layout)
+				if err != nil {
+					t.Fatal(err)
+				}
 				for _, r := range slices.Concat(slices.Concat(runs[:i], runs[i+1:])...) {
+					if isRooted(run[0].Op) && !isRooted(r.Op) {
+						continue
+					}
 					name := basis
 					if r.Nodes > run[0].Nodes {
 						name += ", more nodes"

@@ -83,15 +83,8 @@ const lowestIBGbps = 10
 
 func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	f := record.Finding{ID: findingid.RDMAPortRate, Node: p.Node, Subject: p.Subject(), Device: p.device(), Verdict: record.Pass}
-	if !p.isActive() {
-		f.Verdict, f.Got = record.NA, "the port is not active, so its rate is stale"
-		if p.State == stateUnknown {
-			f.Verdict, f.Got = record.Unknown, "the port state is not reported"
-		}
-		return f
-	}
-	if p.Gbps == 0 {
-		f.Verdict, f.Got = record.Unknown, "the rate is not reported"
+	if !p.isActive() || p.Gbps == 0 {
+		f.Verdict, f.Got = p.whyNoRate()
 		return f
 	}
 	f.Got = p.rateText()
@@ -141,12 +134,25 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	case want == 0 && maxGbps > p.nicGbps()*1.01:
 		f.Want = fmt.Sprintf("up to %s Gb/s (type %s); less is normal with a slower NIC model, cable or switch",
 			formatNumber(maxGbps), p.Type)
-		if p.isInfiniBand() && p.Width == 2 && peers.all == 1 { // a splitter cable has two lanes too
+		if p.isOnHalfItsLanes() && peers.all == 1 { // a splitter cable has two lanes too
 			f.State = record.InDoubt
 		}
 	}
 	return f
 }
+
+// whyNoRate returns the verdict and the reason for a port that has no current rate.
+func (p Port) whyNoRate() (record.Verdict, string) {
+	switch {
+	case p.isActive():
+		return record.Unknown, "the rate is not reported"
+	case p.State == stateUnknown:
+		return record.Unknown, "the port state is not reported"
+	}
+	return record.NA, "the port is not active, so its rate is stale"
+}
+
+func (p Port) isOnHalfItsLanes() bool { return p.isInfiniBand() && p.Width == 2 }
 
 // fullMTU is the largest MTU of InfiniBand and RoCE, in bytes.
 const fullMTU = 4096

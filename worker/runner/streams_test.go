@@ -101,7 +101,8 @@ type gappyPair struct {
 // pass lets the port send for a time, and returns how long that took.
 func (p *gappyPair) pass(sending time.Duration) time.Duration {
 	const on, off = 30 * time.Millisecond, 20 * time.Millisecond
-	took := sending + (p.now%(on+off)+sending)/on*off
+	stalls := int((p.now%(on+off) + sending) / on)
+	took := sending + time.Duration(stalls)*off
 	p.now += took
 	return took
 }

@@ -48,10 +48,7 @@ func (p *parser) parseLine(n int, text string) error {
 	if remark != "" && p.expectsNodes() && (!ok || remark[0] != '#') { // after a value, ### begins a comment
 		p.table("").loseErrorCell(from, to, strings.Fields(separators.Replace("#" + remark))[0])
 	}
-	if fraction.MatchString(from) || fraction.MatchString(to) || strings.HasPrefix(from, "<") { // a row of totals, or XML
-		ok = false
-	}
-	ok = ok && couldBePair(from, to, rest)
+	ok = ok && !isTotalOrXML(from, to) && couldBePair(from, to, rest)
 	failed := (ok && gbps == 0) || (!ok && len(rest) > 0 && textio.IsFailure(rest[0]))
 	failed = failed && p.ambiguousNumber(body, rest, gbps) == "" // 45,0 is no failure
 	if p.expectsNodes() && failed && p.table("").looksLikeNodes(from, to) {
@@ -75,6 +72,11 @@ func (p *parser) parseLine(n int, text string) error {
 		return errAmbiguous(n, number)
 	}
 	return p.addLine(n, text, body, entry{from, to, gbps, p.rail, strings.TrimSpace(remark), endsWithFailure(rest)}, rest)
+}
+
+// isTotalOrXML reports whether the first two words of a line are those of a row of totals, or of XML.
+func isTotalOrXML(from, to string) bool {
+	return fraction.MatchString(from) || fraction.MatchString(to) || strings.HasPrefix(from, "<")
 }
 
 // expectsNodes reports whether the current section has bandwidths between nodes.

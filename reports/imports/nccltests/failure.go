@@ -235,6 +235,11 @@ func (f *failures) firstHost() string {
 	return cmp.Or(sliceutil.Map(f.kinds, func(k failure) string { return k.host })...)
 }
 
+// isVague reports whether a failure says only that something went wrong.
+func (k failure) isVague() bool {
+	return k.kind == failRuntime || k.kind == failNCCL || k.kind == failTest || k.kind == failLauncher
+}
+
 // findings returns one finding per kind of failure. An error code of NCCL or a launcher reveals little, so the first
 // such failure is explained by the first known cause in the log, or else by the fatal warning.
 func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun) (findings []record.Finding) {
@@ -257,7 +262,7 @@ func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun
 		if k.kind == failSegv {
 			found.Got += "; this crash may follow from an earlier error"
 		}
-		isVague := k.kind == failRuntime || k.kind == failNCCL || k.kind == failTest || k.kind == failLauncher
+		isVague := k.isVague()
 		own, known := nccllog.Diagnose(k.text)
 		switch {
 		case known && own.Fatal():

@@ -92,6 +92,9 @@ func TestBothCommandsExplainRealErrors(t *testing.T) {
 				if version == oldest && c.id == findingid.GPUFabric { // it is built for CUDA 11, which has no multicast
 					continue
 				}
+				if version == newest && c.id == findingid.NCCLMessage { // its message for that has a known cause
+					c.id, c.says = findingid.NCCLNetwork, "no network could be started"
+				}
 				t.Run(c.name, func(t *testing.T) {
 					file, status := machine{T: t, dir: dir}.jobLog(strings.Replace(c.script, "JOB", job, 1), c.rdma)
 					expectCause(t, file, status, c.id, c.says)
