@@ -124,6 +124,31 @@ func TestSlowUplinkOfALargeSetDoesNotPass(t *testing.T) {
 	})
 }
 
+// Two slow nodes fail if they are slow with each other too, and only then.
+func TestSlowUplinkIsToldFromTwoCables(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	for seed, share := range []float64{0.55, 0.7, 0.85} {
+		const leaves = ManyNodes/2 + 1
+		node := 3 + 4*seed
+		for want, faults := range map[string][]simcluster.Fault{
+			"uu": {{Kind: simcluster.SlowUplinks, Node: node, Share: share}},
+			"ff": {{Kind: simcluster.BadCable, Node: node, Share: share}, {Kind: simcluster.BadCable, Node: node + leaves, Share: share}},
+		} {
+			simulate(t, fmt.Sprint(want, share), func(t *testing.T) {
+				a := newSiteAcceptance(t, 640046+uint64(seed), 2*leaves, 1, simcluster.Oversubscribed)
+				a.LeafNodes, a.Interleaved, a.opts.MaxOversubscription, a.Faults = 2, true, a.Ratio, faults
+				got := a.run(t)
+				statuses := statusLetters(got.Report)
+				if string([]byte{statuses[node], statuses[node+leaves]}) != want || strings.Count(statuses, "f") != strings.Count(want, "f") {
+					t.Error(statuses, screenOf(t, got.Report))
+				}
+			})
+		}
+	}
+}
+
 func TestAcceptanceBesideOtherTraffic(t *testing.T) {
 	simulate(t, "a bad cable", func(t *testing.T) {
 		a := newSiteAcceptance(t, 1, 8, 2, simcluster.NonBlocking)

@@ -38,6 +38,7 @@ func Judge(t *Table, l Limits) (r *Report, err error) {
 		if t.canShowUnsteady() && !r.HasOtherTraffic { // beside it, every port is slow at times
 			r = t.withUnsteady(r, l)
 			t.doubtPortsThatWereFast(r)
+			t.doubtLeafMates(r)
 			t.proposeLeafMates(r)
 		}
 		t.namePorts(r)

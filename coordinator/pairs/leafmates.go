@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/straggler"
 )
 
@@ -14,6 +15,41 @@ import (
 // maxLeafMates is the number of nodes that a slow port meets in that search (our choice). It must be fast with two, and one guess
 // may be wrong.
 const maxLeafMates = minWitnesses + 1
+
+// doubtLeafMates leaves only a warning for slow ports that are fast with each other, however many partners outvote that one.
+// Two bad cables are slow with each other too.
+func (t *Table) doubtLeafMates(r *Report) {
+	isFlagged := map[string]bool{}
+	for _, c := range r.Culprits {
+		for _, name := range c.Nodes {
+			isFlagged[name] = true
+		}
+	}
+	for _, c := range sliceutil.Pointers(r.Culprits) {
+		if c.failsWithoutTrial() && t.isFastWithAny(c, isFlagged) {
+			c.weaken("it is fast with another slow node, so the uplink of their leaf can explain it")
+		}
+	}
+}
+
+// isFastWithAny reports whether each slow unit of a port or node has met its limit with one of the partners, and not only through
+// noise. A test before the unit's first slow one does not count, because a cable can go bad.
+func (t *Table) isFastWithAny(c *Culprit, partners map[string]bool) bool {
+	node := slices.Index(t.Nodes, c.Nodes[0])
+	wasSlow, wasFastSince := map[int]bool{}, map[int]bool{}
+	for _, s := range t.Bandwidth {
+		if !c.Covers(t, s) {
+			continue
+		}
+		switch u := t.units(s)[stats.Bit(s.A != node)]; {
+		case s.Value < c.Want:
+			wasSlow[u] = true
+		case wasSlow[u] && partners[t.Nodes[s.A+s.B-node]] && straggler.PairBandwidth.Slow(c.GBps, s.Value):
+			wasFastSince[u] = true
+		}
+	}
+	return len(wasSlow) > 0 && len(wasFastSince) == len(wasSlow)
+}
 
 // proposeLeafMates pairs each port that would fail with the nodes that are likeliest to be on its leaf. One transfer tries a node,
 // and if that is fast, the other slow rails and sides follow.
@@ -37,7 +73,7 @@ func (t *Table) proposeLeafMates(r *Report) {
 }
 
 // likelyLeafMates returns the nodes with which a slow port was fast, and then those that were as slow as it with the most
-// partners. It returns none if no other pairs were slow. Tests alone do not count, so that the probes do not change the choice.
+// partners. All are slow with others too. Tests alone do not count, so that the probes do not change the choice.
 func (t *Table) likelyLeafMates(c *Culprit, isFailing []bool) (mates []int) {
 	node := slices.Index(t.Nodes, c.Nodes[0])
 	wasFast, slowWith := make([]bool, len(t.Nodes)), make([]map[int]bool, len(t.Nodes))
@@ -62,7 +98,7 @@ func (t *Table) likelyLeafMates(c *Culprit, isFailing []bool) (mates []int) {
 		return len(slowWith[n])
 	}
 	for n := range t.Nodes {
-		if len(slowWith[n]) >= minWitnesses {
+		if len(slowWith[n]) >= minWitnesses || wasFast[n] && isFailing[n] {
 			mates = append(mates, n)
 		}
 	}
