@@ -343,6 +343,8 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 		bar.Clear()
 		fmt.Fprintln(p.Errs, "pairs: some are slower than in the pair stage, so all rounds are repeated")
 		p.baseline = nil
+		// Each try with a busy node would count against its partner, which must be timed in half of its tests.
+		all = slices.DeleteFunc(all, func(r record.Result) bool { return r.WasCPUBusy() })
 	}
 	measured, err := test.Measure(ctx)
 	all = append(all, measured...)
