@@ -41,6 +41,7 @@ const (
 	halfWidth
 	quarterWidth
 	nodeOrUplinks
+	leafUplink
 
 	oneMachine
 	allWereFaster
@@ -167,6 +168,8 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 		return cableWithErrors, high, errors
 	case errors != nil:
 		return cableWithErrors, medium, errors
+	case d.culprit.HasLeafMate():
+		return leafUplink, medium, nil
 	case d.culprit.WasFaster():
 		return portBecameSlow, medium, nil
 	case setting != nil && !d.isFastAlone():

@@ -121,6 +121,9 @@ func TestSlowUplinkOfALargeSetDoesNotPass(t *testing.T) {
 		if statuses := statusLetters(got.Report); got.OK() || strings.Contains(statuses, "f") || statuses[7] != 'u' {
 			t.Error(statuses, screenOf(t, got.Report))
 		}
+		if screen := strings.Join(strings.Fields(screenOf(t, got.Report)), " "); strings.Contains(screen, "swap the cable") {
+			t.Error("a healthy cable is blamed:", screen)
+		}
 	})
 }
 

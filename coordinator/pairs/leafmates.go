@@ -27,10 +27,14 @@ func (t *Table) doubtLeafMates(r *Report) {
 	}
 	for _, c := range sliceutil.Pointers(r.Culprits) {
 		if c.failsWithoutTrial() && t.isFastWithAny(c, isFlagged) {
+			c.hasMate = true
 			c.weaken("it is fast with another slow node, so the uplink of their leaf can explain it")
 		}
 	}
 }
+
+// HasLeafMate reports whether a slow port or node is fast with another slow node.
+func (c *Culprit) HasLeafMate() bool { return c.hasMate }
 
 // isFastWithAny reports whether each slow unit of a port or node has met its limit with one of the partners, and not only through
 // noise. A test before the unit's first slow one does not count, because a cable can go bad.

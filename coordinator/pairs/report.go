@@ -62,6 +62,7 @@ type Culprit struct {
 	leaves     []string // of an uplink: those that Leaf names
 	likeOthers bool     // it misses the limit without standing out
 	wasFaster  bool     // see WasFaster
+	hasMate    bool     // see HasLeafMate
 }
 
 // Label returns the direction in which the culprit is slow in words, or "per pair" if the values have no direction.
