@@ -102,7 +102,8 @@ func TestGateOnLogs(t *testing.T) {
 	}
 	both := func(a, b edit) edit { return func(launch int, n *ncclTest) { a(launch, n); b(launch, n) } }
 	then := func(text string) edit { return func(_ int, n *ncclTest) { n.after = text } }
-	crashes := both(stop, then(crash))
+	crashes, outOfTime := both(stop, then(crash)), both(stop, then(timeLimit))
+	coarser := func(_ int, n *ncclTest) { n.factor = 16 }
 	via := func(channel string) edit { return func(_ int, n *ncclTest) { n.channel = channel } }
 	smaller := func(_ int, n *ncclTest) { n.max = 1 << 20 }
 	reduced := func(_ int, n *ncclTest) { n.keep = upToSize(1 << 20) }
@@ -138,20 +139,24 @@ func TestGateOnLogs(t *testing.T) {
 		{"one launch crashes before its first row", same, in(1, hang), exitFound, ""},
 		{"one launch crashes, and then hangs", same, in(1, both(stop, then(crash+timeLimit))), exitFound, ""},
 		{"one launch is killed", same, in(1, both(stop, then("srun: error: gpu01: task 1: Killed\n"))), exitFound, ""},
-		{"one launch runs out of time", same, in(1, both(stop, then(timeLimit))), exitOK, ""},
+		{"one launch runs out of time", same, in(1, outOfTime), exitOK, ""},
 		{"which its other ranks report", same, in(1, both(stop, then(timeLimit+crash))), exitOK, ""},
 		{"a crash follows the time limit of another launch", same,
 			both(in(2, crashes), in(1, then(timeLimit))), exitFound, ""},
 		{"only the baseline crashes", in(1, crashes), same, exitOK, ""},
 		{"the baseline crashes alike", in(1, crashes), in(2, crashes), exitOK, ""},
 		{"the baseline is only cut", in(1, stop), in(1, crashes), exitFound, ""},
+		{"the baseline hangs alike", in(1, stop), in(1, stop), exitOK, ""},
+		{"the baseline runs out of time", in(1, outOfTime), in(1, stop), exitFound, ""},
 		{"the baseline crashes in another operation", both(second(same), in(1, second(crashes))),
 			both(second(same), in(1, crashes)), exitFound, ""},
 		{"the baseline crashes far less often", in(1, crashes), in(7, crashes), exitFound, "12 cases with too few launches"},
-		{"seven launches are cut", same, in(7, stop), exitFail, "12 cases with too few launches to test new"},
+		{"seven launches hang", same, in(7, stop), exitFound, "12 cases with too few launches to test new"},
+		{"seven launches run out of time", same, in(7, outOfTime), exitFail, "12 cases with too few launches to test new"},
 		{"a smaller -e", same, smaller, exitFail, "10 cases that new did not run"},
 		{"a smaller -e, without summaries", same, both(smaller, noSummary), exitFail, "10 cases that new did not run"},
-		{"a larger -f, and one cut", same, both(func(_ int, n *ncclTest) { n.factor = 16 }, in(1, stop)), exitFail, "10 cases that new did not"},
+		{"a larger -f, and one cut", same, both(coarser, in(1, outOfTime)), exitFail, "10 cases that new did not"},
+		{"a larger -f, and one hang", same, both(coarser, in(1, stop)), exitFound, "10 cases that new did not"},
 		{"a larger -e", smaller, same, exitOK, "10 cases that old did not run"},
 		{"the baseline is cut", stop, same, exitFail, "12 cases that old lost"},
 		{"both are cut", stop, stop, exitFound, "all_reduce above 256 KiB, which new planned"},

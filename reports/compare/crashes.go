@@ -26,8 +26,16 @@ func crashOf(r *record.Result) string {
 	return cmp.Or(r.Stated.Crash, r.Error)
 }
 
+// reportedCrashOf is like crashOf, but ignores a test that stopped without a message.
+func reportedCrashOf(r *record.Result) string {
+	if r.Stated != nil && r.Stated.Silent {
+		return ""
+	}
+	return crashOf(r)
+}
+
 // countCrashes counts the launches of an operation. A test that crashed before it showed its operation counts for each.
-func countCrashes(results []record.Result, op string) (c crashes) {
+func countCrashes(results []record.Result, op string, errorOf func(*record.Result) string) (c crashes) {
 	all, crashed := map[launchID]bool{}, map[launchID]bool{}
 	for i := range results {
 		r := &results[i]
@@ -36,7 +44,7 @@ func countCrashes(results []record.Result, op string) (c crashes) {
 		}
 		launch := launchID{r.Run, r.Launch}
 		all[launch] = true
-		if crash := crashOf(r); crash != "" {
+		if crash := errorOf(r); crash != "" {
 			crashed[launch], c.first = true, cmp.Or(c.first, crash)
 		}
 	}
@@ -62,7 +70,11 @@ func (c crashes) exceeds(baseline crashes) bool {
 // or else those that the baseline's excuse.
 func judgeCrashes(baseline, variant []record.Result, ops map[string]bool) (excess, excused string) {
 	for _, op := range slices.Sorted(maps.Keys(ops)) {
-		own, theirs := countCrashes(variant, op), countCrashes(baseline, op)
+		// A silent stop may be a log that was cut, so the baseline's do not excuse an error.
+		own, theirs := countCrashes(variant, op, reportedCrashOf), countCrashes(baseline, op, reportedCrashOf)
+		if !own.exceeds(theirs) {
+			own, theirs = countCrashes(variant, op, crashOf), countCrashes(baseline, op, crashOf)
+		}
 		if own.crashed == 0 {
 			continue
 		}

@@ -39,6 +39,8 @@ type Stated struct {
 	Cut bool `json:"cut,omitempty"`
 	// Crash is the error of the test's launch, also if it came after the table. A scheduler's time limit or cancellation is none.
 	Crash string `json:"crash,omitempty"`
+	// Silent is true if the launch reported no error, and Crash only says that the test stopped before the next one began.
+	Silent bool `json:"silent,omitempty"`
 	// The sizes that the test planned, as -b, -e, -i and -f of nccl-tests. They are present only if it is cut or lacks some.
 	MinBytes   int64 `json:"min_bytes,omitempty"`
 	MaxBytes   int64 `json:"max_bytes,omitempty"`

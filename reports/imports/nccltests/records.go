@@ -25,6 +25,7 @@ type testRun struct {
 	opInferred   bool   // Op follows from the numbers alone
 	unequalRanks int    // the ranks of all groups, if these differ in size
 	crash        string // see record.Stated
+	isSilent     bool   // see record.Stated
 }
 
 // emitRun emits one of the runs of a block and its records. beside is the number of runs in the block.
@@ -294,7 +295,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	case failure == "" && blk.isFollowed && blk.busbwHeader == nil && blk.runs() == 1 && blk.stopsEarly(run):
 		failure = "the test stopped after " + textfmt.Size(run.rows[w.Rows-1].size) + " without a message, and the next one began"
 		w.Fail(parser.Hang, failure, "repeat that test alone, with NCCL_DEBUG=INFO")
-		w.Retry = record.Retry{Name: nccllog.DebugName, Value: "INFO"}
+		w.Retry, w.isSilent = record.Retry{Name: nccllog.DebugName, Value: "INFO"}, true
 	case w.Rows > 0:
 		w.State = parser.NoSummary
 	case isUnreadable:
