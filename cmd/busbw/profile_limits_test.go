@@ -69,7 +69,7 @@ func TestLogBeyondTheLimits(t *testing.T) {
 		{"a100-pcie-bridge", "float sum", "", 2, 8 << 30, 195, exitOK, "UNKNOWN.*predicts 1.* to 2"},
 		{"mi300x", "float sum", "", 2, 8 << 30, 48, exitOK, "UNKNOWN.*predicts 4.* to 5"},
 		{"gb200-nvl72", "float sum", noRack, 8, 128 << 20, 5, exitFail, "gives 1 warning"},
-		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 390, exitFail, "normal for rings"},
+		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 390, exitFail, "which is the rate of rings"},
 		{"hgx-b200-ndr", "float sum", ranNVLS, 16, 8 << 30, 390, exitFound, "MISSED"},
 		{"hgx-b200-ndr", "float sum", "", 16, 8 << 30, 200, exitFound, "2 of 2 limits are missed"},
 		{"hgx-b200-ndr", "int8 sum", "", 16, 8 << 30, 390, exitOK, "meets all limits"},

@@ -106,7 +106,7 @@ func TestIsThisNodeNormal(t *testing.T) {
 			t.Log(&out)
 			for text, want := range map[string]bool{
 				"at least " + limit: true, "77 % of NVLink": true, "unknown": false, "nccl: " + algorithm: true,
-				"meets all limits": isHealthy, "107 %; over 100 %": isHealthy, "normal for rings": !isHealthy,
+				"meets all limits": isHealthy, "107 %; over 100 %": isHealthy, "which is the rate of rings": !isHealthy,
 			} {
 				if strings.Contains(strings.Join(strings.Fields(out.String()), " "), text) != want {
 					t.Errorf("%s on %s: %q is shown: %t", algorithm, name, text, !want)

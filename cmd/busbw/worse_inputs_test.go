@@ -197,7 +197,7 @@ func writeWrongLog(t *testing.T, path string, h harm) {
 }
 
 func writeSlowTable(t *testing.T, path string, h harm) {
-	var text string
+	text := "# GB/s\n"
 	for a := range evidenceNodes + 1 {
 		for b := range a {
 			gbps := 48.0

@@ -73,7 +73,7 @@ func ranNVLS(r *record.Result) bool {
 const NVLSRemedy = "repeat the test with NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,TUNING; if NVLS is not off, check the fabric manager"
 
 // unknownNVLS excuses such a test.
-const unknownNVLS = "it has the rate of rings, so NVLS may have been switched off"
+const unknownNVLS = "NVLS may be switched off"
 
 // mayBeRings reports whether a measurement for a limit that needs NVLS may have run without, and reaches the other limits.
 func (p *Profile) mayBeRings(l *Limit, g *measurement, ofGroup []measurement) bool {
@@ -106,7 +106,7 @@ func ringGBps(ofGroup []measurement) (best float64) {
 func (p *Profile) excuseRings(f record.Finding, l *Limit, g *measurement, ofGroup []measurement) record.Finding {
 	if f.Verdict == record.Fail && p.mayBeRings(l, g, ofGroup) {
 		f.Verdict, f.Excuse, f.Remedy = record.Warn, unknownNVLS, NVLSRemedy
-		f.Got += ", which is normal for rings: either NVLS was switched off (NCCL_ALGO, NCCL_NVLS_ENABLE), or it is not working"
+		f.Got += ", which is the rate of rings: either NVLS was switched off (NCCL_ALGO, NCCL_NVLS_ENABLE), or it is not working"
 	}
 	return f
 }
