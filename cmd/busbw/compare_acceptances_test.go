@@ -118,8 +118,8 @@ func TestCompareAfterAnUpgrade(t *testing.T) {
 	if byFiles, _ := compareAs(compareFlags{format: "table"}, "nov/report.json", "dec=dec/results.jsonl.zst"); byFiles != screen {
 		t.Errorf("named by their files:\n%s", byFiles)
 	}
-	if page, _ := compareAs(compareFlags{format: "html"}, "nov", "dec"); !strings.Contains(page, "<h1>dec against nov: largest loss: 15.0 %") {
-		t.Errorf("the page has another headline:\n%.9000s", page)
+	if page, _ := compareAs(compareFlags{format: "html"}, "nov", "dec"); !strings.Contains(page, "<h1>dec against nov: largest loss: -15.0 %") {
+		t.Errorf("the page has another headline: %s", pageHeading.FindString(page))
 	}
 	for _, format := range []string{"table", "json"} {
 		out, status := compareAs(compareFlags{format: format, failIf: "slower=50%", baseline: "nov"}, "dec")
