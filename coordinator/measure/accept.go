@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -73,7 +74,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		if o.ExpectAfterStart != nil {
 			o.Expect = o.ExpectAfterStart()
 		}
-		a := &acceptRun{launcher: l, opts: o, req: req, file: file}
+		a := &acceptRun{launcher: l, opts: o, req: req, file: file, extraResults: map[string][]record.Result{}}
 		a.input.Profile, a.input.Invocation, a.input.MaxOversubscription = o.Profile, o.Invocation, o.MaxOversubscription
 		a.input.HasMinimum = o.MinGBps > 0 || o.MinBothGBps > 0
 		a.input.Soak, a.input.Count, a.input.Expected = o.Soak, o.Nodes, o.Expect
@@ -116,10 +117,18 @@ func (a *acceptRun) lacksAllNamedNodes() bool {
 
 // report judges what was found, and writes the reports.
 func (a *acceptRun) report(began time.Time) (*AcceptResult, error) {
-	judged := &AcceptResult{Report: accept.Judge(a.input), Dir: a.opts.Out, results: a.input.Results}
+	judged := &AcceptResult{Report: accept.Judge(a.input), Dir: a.opts.Out, results: a.pageResults()}
 	judged.Seconds = time.Since(began).Seconds()
 	judged.AdaptCommands(withoutFailedVariables(a.opts.AdaptCommand, a.input.Findings))
 	return judged, judged.writeFiles()
+}
+
+// pageResults returns the results in the order of their files' names, as busbw report reads them from the directory.
+func (a *acceptRun) pageResults() (all []record.Result) {
+	for _, name := range slices.Sorted(maps.Keys(a.extraResults)) {
+		all = append(all, a.extraResults[name]...)
+	}
+	return append(all, a.input.Results...)
 }
 
 // lossFindings returns the warnings about packet loss, except those of partners that were replaced.
@@ -155,6 +164,8 @@ type acceptRun struct {
 	credits     map[credit]bool
 	networks    map[string]ncclNetwork     // by host: what NCCL has logged there
 	busy        map[string]accept.Untested // by host: the nodes that skipBusy left out
+
+	extraResults map[string][]record.Result // by the name of their file: the pair tests that only the page shows
 
 	steadiness     steadiness
 	whyOverTCP     string // why the pair tests fell back to TCP, which one node can cause; "" if they did not

@@ -233,6 +233,7 @@ func (a *acceptRun) extraPairs(
 	p.unstored.Rounds = p.opts.Rounds
 	left, err = a.measurePairsOnPorts(ctx, p, members, false)
 	a.reportWrongPairs(file.wrong, name)
+	a.extraResults[name] = append(a.extraResults[name], p.pairResults...)
 	return p.report, left, err
 }
 

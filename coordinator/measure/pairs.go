@@ -338,6 +338,7 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	if p.baseline != nil {
 		var keptUp bool
 		if all, keptUp, err = test.Recheck(ctx, p.baseline, p.baselineShared); err != nil || keptUp {
+			p.pairResults = all
 			return err
 		}
 		bar.Clear()
