@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,8 @@ func simulatedInvocation() accept.Invocation {
 // parseRetest returns the nodes of --only and --expect in a suggested command.
 func parseRetest(t *testing.T, verb, suggestion string) (only, expect []string) {
 	t.Helper()
-	_, rest, ok := strings.Cut(suggestion, "busbw "+verb+" --join sim --kept flags")
+	withoutAuto := regexp.MustCompile(` --profile \S+/`+autoProfileName).ReplaceAllString(suggestion, "")
+	_, rest, ok := strings.Cut(withoutAuto, "busbw "+verb+" --join sim --kept flags")
 	words := strings.Fields(strings.ReplaceAll(rest, "'", ""))
 	if !ok || len(words)%2 != 0 {
 		t.Fatalf("rule 6: %q is not a re-test by busbw %s", suggestion, verb)
