@@ -25,6 +25,7 @@ import (
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/store"
 )
 
 // TestHistoriesOfAccept checks the rules of docs/reference/verdicts.md. What they expect follows from the drawn events and from
@@ -524,8 +525,19 @@ func keepsStoredFiles(t *testing.T, s *acceptStory) {
 		t.Errorf("rule 7: a second acceptance changed the files")
 	}
 	if len(s.got.results) > 0 && len(s.Of(simcluster.FullDisk)) == 0 {
-		if n := len(readResults(t, filepath.Join(s.opts.Out, "results.jsonl.zst"))); n < len(s.got.results) {
+		if n := countStored(t, s.opts.Out); n < len(s.got.results) {
 			t.Errorf("rule 7: %d of %d results are stored", n, len(s.got.results))
 		}
 	}
+}
+
+// countStored counts the records in the files from which an acceptance's page is made.
+func countStored(t *testing.T, dir string) (n int) {
+	for _, name := range acceptResultNames() {
+		path := filepath.Join(dir, name)
+		if _, err := os.Stat(path); err == nil && name != store.SoakFile {
+			n += len(readResults(t, path))
+		}
+	}
+	return n
 }

@@ -192,10 +192,10 @@ func TestOnlyBesideFaultyPartners(t *testing.T) {
 					t.Errorf("headline: %s", got.Conclusion.Nodes)
 				}
 				if stored, _, err := store.ReadFile(filepath.Join(o.Out, "results.jsonl.zst")); err != nil ||
-					len(stored) < len(got.results) ||
+					countStored(t, o.Out) < len(got.results) ||
 					!faulty && name != "healthy" && slices.ContainsFunc(stored, func(r record.Result) bool { return slices.Contains(r.Hosts, "gpu005") }) {
-					t.Errorf("%d results are stored, %d judged, or some are of the replaced partner: %v", len(stored), len(got.results),
-						err)
+					t.Errorf("%d results are stored, %d judged, or some are of the replaced partner: %v", countStored(t, o.Out),
+						len(got.results), err)
 				}
 			})
 		}

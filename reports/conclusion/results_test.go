@@ -99,7 +99,7 @@ func TestCountsOfTheValidationLine(t *testing.T) {
 
 func TestAnImportCannotBeResumed(t *testing.T) {
 	got := FromResults([]record.Result{gibAt(record.IntraScope, 400), gibAt(record.CrossScope, 40, asImport, asFailed)})
-	if got.Verdict != record.Fail || !strings.Contains(got.Next, "busbw import") {
+	if got.Verdict != record.Fail || !strings.Contains(got.Next, "busbw report on the log") {
 		t.Errorf("%+v", got)
 	}
 }

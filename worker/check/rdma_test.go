@@ -15,7 +15,7 @@ func TestChecksReadOnlyTheListedVariables(t *testing.T) {
 	otherWay := regexp.MustCompile(`os\.(Getenv|LookupEnv|Environ)\(|\bsettings\[|\b(opts|o)\.Settings\b`)
 	allowed := map[string]int{
 		"../check/check.go":      1, // passes them to the topology
-		"../check/ncclconf.go":   2, // to NCCLValue, and to Tree
+		"../check/ncclconf.go":   3, // to NCCLValue and to Tree, and to see what overrides a file
 		"../check/record.go":     2, // keeps only the listed ones
 		"../check/replay.go":     1, // and stores them
 		"../node/environment.go": 1, // what a subprocess inherits, which is no variable of NCCL

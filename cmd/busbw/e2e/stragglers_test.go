@@ -19,6 +19,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
+	"busbw/reports/record"
 	"busbw/reports/store"
 )
 
@@ -348,7 +349,7 @@ func (f *fabric) slowDownNode2(t *testing.T, file string, results int, said *lau
 	}
 	wait("results", func() bool {
 		all, _, _ := store.ReadFile(file)
-		return len(all) >= results
+		return len(slices.DeleteFunc(all, func(r record.Result) bool { return r.Alone })) >= results // noise adds repeats to a round
 	})
 	began := time.Now()
 	commandRunner(t)("ip netns exec " + f.ns(2) + " tc qdisc change dev eth0 root tbf rate 40mbit burst 32kb latency 200ms")
