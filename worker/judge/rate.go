@@ -96,7 +96,7 @@ func rateFinding(p Port, want float64, peers *peerRates) record.Finding {
 	nic := hardware.NICOf(p.Type)
 	maxGbps := nic.MaxGbps
 	slow, fastest := slowMember(p.Bond)
-	isLowest := p.isInfiniBand() && p.Gbps <= lowestIBGbps
+	isLowest := p.isAtLowestSpeed()
 	switch {
 	case p.Switches:
 		f.Verdict = record.NA
@@ -151,6 +151,8 @@ func (p Port) whyNoRate() (record.Verdict, string) {
 	}
 	return record.NA, "the port is not active, so its rate is stale"
 }
+
+func (p Port) isAtLowestSpeed() bool { return p.isInfiniBand() && p.Gbps <= lowestIBGbps }
 
 func (p Port) isOnHalfItsLanes() bool { return p.isInfiniBand() && p.Width == 2 }
 
