@@ -122,6 +122,7 @@ func (a *acceptRun) runWithPartners(ctx context.Context) error {
 
 // discardResults removes what was measured with unfit partners, so that the stored results match the report.
 func (a *acceptRun) discardResults() error {
+	clear(a.extraResults)
 	err := a.file.Close()
 	for _, name := range acceptResultNames() {
 		if failed := store.Remove(filepath.Join(a.opts.Out, name)); !errors.Is(failed, fs.ErrNotExist) {
