@@ -55,7 +55,7 @@ type sweep struct {
 // Sweep runs the launches of a sweep that are not stored yet, and then confirms its advice. The result is nil if the sweep could not start.
 func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, err error) {
 	began := time.Now()
-	s := &sweep{SweepResult: SweepResult{Dir: o.Dir, Manifest: o.Manifest}, opts: o}
+	s := &sweep{SweepResult: SweepResult{Dir: o.Dir, Manifest: o.Manifest, confirmations: map[string]store.Confirmation{}}, opts: o}
 	if !o.Resume {
 		s.create(began)
 	}
@@ -66,7 +66,7 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 	defer release()
 	defer func() { err = errors.Join(err, s.close()) }()
 	if o.Resume {
-		if err := s.readFiles(s.Dir); err != nil {
+		if err := s.reopen(); err != nil {
 			return nil, err
 		}
 		if len(s.missingLaunches()) == 0 {

@@ -17,40 +17,42 @@ import (
 	"busbw/reports/atomicfile"
 	"busbw/reports/compare"
 	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
-// skippedName is the file in a confirmation's directory that says why it was skipped.
-const skippedName = "skipped.txt"
-
-// confirmation returns the sweep of two variants that measures t.Advice, without its files, and their directory. That
-// is named after the advice, which further launches or another margin may change.
+// confirmation returns the sweep of two variants that measures t.Advice, and their directory. That is named after the advice, which
+// further launches or another margin may change.
 func (s *SweepResult) confirmation(t *compare.Tuning) (c SweepResult, dir string) {
 	name := fmt.Sprintf("confirm-%02d", t.Advice.Setting)
 	if t.Advice.Setting == 0 {
 		name = fmt.Sprintf("confirm-tuner-%.4x", sha256.Sum256([]byte(t.Advice.Rules)))
 	}
 	launches := t.Settings[0].Launches // as many as it took to find the gain
-	return SweepResult{Dir: s.Dir, Manifest: Manifest{
+	c = SweepResult{Dir: s.Dir, Manifest: Manifest{
 		Engine: s.Manifest.Engine, Run: s.Manifest.Run + "-confirm", Seed: s.Manifest.Seed + 1, Launches: launches + launches%2,
 		Variants: []settings.Variant{{Name: settings.BaseName}, {Name: "advice"}},
-	}}, filepath.Join(s.Dir, name)
+	}}
+	dir = filepath.Join(s.Dir, name)
+	c.setFiles(dir, s.confirmations[dir].Records)
+	return c, dir
 }
 
-// readConfirmation gives t.Advice its stored outcome.
-func (s *SweepResult) readConfirmation(t *compare.Tuning) error {
+// setOutcome gives t.Advice its stored outcome.
+func (s *SweepResult) setOutcome(t *compare.Tuning) error {
 	t.Advice.Resume = ResumeSweepCommand(s.Dir)
 	if !s.Manifest.Confirms {
 		t.Advice.Outcome, t.Advice.Why = compare.Unplanned, "the release that began this sweep did not measure its advice"
 		return nil
 	}
 	c, dir := s.confirmation(t)
-	if why, err := settings.ReadFile(filepath.Join(dir, skippedName)); err == nil {
-		t.Advice.Outcome, t.Advice.Why = compare.Skipped, string(why)
+	stored := s.confirmations[dir]
+	if stored.Skipped != "" {
+		t.Advice.Outcome, t.Advice.Why = compare.Skipped, stored.Skipped
 		return nil
 	}
-	if err := c.readFiles(dir); err != nil || c.Unfinished() != "" {
-		return err
+	if stored.Err != nil || c.Unfinished() != "" {
+		return stored.Err
 	}
 	return t.Confirm(c.files[0].results, c.files[1].results)
 }
@@ -63,7 +65,7 @@ func (s *SweepResult) fallBack(t *compare.Tuning) error {
 		return nil
 	}
 	t.Advice = preferred.Fallback()
-	if err := s.readConfirmation(t); err != nil {
+	if err := s.setOutcome(t); err != nil {
 		return err
 	}
 	onlyFallbackIsMeasured := preferred.Outcome == compare.Pending && t.Advice.Outcome != compare.Pending && !t.Advice.IsUnusable()
@@ -114,19 +116,20 @@ func (s *sweep) measureAdvice(ctx context.Context, t *compare.Tuning, began time
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
+	defer func() { s.confirmations[dir] = store.ReadConfirmation(dir) }()
 	if t.Advice.Setting == 0 {
-		if skipped, err := s.skipWithoutPlugin(ctx, filepath.Join(dir, skippedName)); skipped || err != nil {
+		if skipped, err := s.skipWithoutPlugin(ctx, dir); skipped || err != nil {
 			return err
 		}
+	}
+	if err := s.confirmations[dir].Err; err != nil {
+		return err
 	}
 	l := *s.launcher
 	l.runID = result.Manifest.Run
 	c := &sweep{launcher: &l, SweepResult: result, opts: s.opts, headed: s.headed,
 		workloads: []workload{s.workloads[0], s.advisedWorkload(t.Advice)}}
 	defer func() { err = errors.Join(err, c.close()) }()
-	if err := c.readFiles(dir); err != nil {
-		return err
-	}
 	fmt.Fprintf(s.Errs, "confirming the advice against the baseline in %d fresh launches\n", launches)
 	err = c.runLaunches(ctx, began)
 	s.Measured = s.Measured || c.Measured
@@ -177,15 +180,16 @@ func (s *sweep) noteMissingPlugin(ctx context.Context) {
 }
 
 // skipWithoutPlugin reports whether a worker lacks the tuner plugin, and keeps the reason in a file for as long as one does.
-func (s *sweep) skipWithoutPlugin(ctx context.Context, path string) (skipped bool, err error) {
+func (s *sweep) skipWithoutPlugin(ctx context.Context, dir string) (skipped bool, err error) {
 	why, silent := s.missingPlugin(ctx)
 	if silent != "" {
 		return false, cmp.Or(ctx.Err(), fmt.Errorf("%s does not answer: when it is back, continue with %s",
 			silent, ResumeSweepCommand(s.Dir)))
 	}
+	path := filepath.Join(dir, store.SkippedFile)
 	kind := atomicfile.KindByHead("a note of busbw sweep", "^"+lacksPlugin)
 	if why != "" {
-		if stored, err := settings.ReadFile(path); err == nil && string(stored) == why {
+		if s.confirmations[dir].Skipped == why {
 			return true, nil
 		}
 		return true, atomicfile.Replace(path, kind, atomicfile.Text(why))

@@ -16,7 +16,6 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/atomicfile"
 	"busbw/reports/compare"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -50,8 +49,6 @@ const (
 	NextMatrixName = "next.yaml"       // the variants of its follow-up; flags could express neither a baseline nor a value with a comma
 )
 
-var confirmationName = lazyregexp.New(`^confirm-(\d+|tuner-[0-9a-f]+)$`)
-
 // checkNewDir returns an error if the directory of a new sweep has a name that the sweep may write.
 func (s *SweepResult) checkNewDir() error {
 	if checkUnused(s.Dir, []string{ManifestName}) != nil {
@@ -64,7 +61,7 @@ func (s *SweepResult) checkNewDir() error {
 		return err
 	}
 	for _, e := range entries {
-		if confirmationName.MatchString(e.Name()) {
+		if store.IsConfirmation(e.Name()) {
 			names = append(names, e.Name())
 		}
 	}
@@ -129,15 +126,6 @@ func variantPaths(dir string, variants []settings.Variant) (paths []string) {
 		paths = append(paths, filepath.Join(dir, fmt.Sprintf("%02d-%s.jsonl.zst", i, slug(v.Name))))
 	}
 	return append(paths, filepath.Join(dir, "aa.jsonl.zst"))
-}
-
-// readVariantFile reads a variant's results. A missing file counts as empty.
-func readVariantFile(path string) (*variantFile, error) {
-	kept, _, err := store.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	return newVariantFile(path, kept), nil
 }
 
 func newVariantFile(path string, kept []record.Result) *variantFile {
@@ -212,6 +200,8 @@ type SweepResult struct {
 	Manifest Manifest
 	Measured bool           // this command has stored a launch
 	files    []*variantFile // one per variant, then A/A
+
+	confirmations map[string]store.Confirmation // by their path
 }
 
 // SweepOf returns the sweep in a directory that has been read.
@@ -220,21 +210,32 @@ func SweepOf(o *store.Output) (*SweepResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &SweepResult{Dir: o.Path, Manifest: *m}
-	for _, path := range variantPaths(o.Path, m.Variants) {
-		s.files = append(s.files, newVariantFile(path, o.Records[path]))
-	}
+	s := &SweepResult{Dir: o.Path, Manifest: *m, confirmations: o.Confirmations}
+	s.setFiles(o.Path, o.Records)
 	return s, nil
 }
 
-func (s *SweepResult) readFiles(dir string) error {
+// setFiles gives each variant the records of its file in dir. A missing file counts as empty.
+func (s *SweepResult) setFiles(dir string, byPath map[string][]record.Result) {
 	for _, path := range variantPaths(dir, s.Manifest.Variants) {
-		t, err := readVariantFile(path)
-		if err != nil {
+		s.files = append(s.files, newVariantFile(path, byPath[path]))
+	}
+}
+
+// reopen reads what a resumed sweep has stored. Unlike a report, it reads only its own files, and each must be one that it can continue.
+func (s *sweep) reopen() error {
+	dir, err := store.ReadDirectory(s.Dir)
+	if err != nil {
+		return err
+	}
+	byPath := map[string][]record.Result{}
+	for _, path := range variantPaths(s.Dir, s.Manifest.Variants) {
+		if byPath[path], _, err = store.ReadFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		s.files = append(s.files, t)
 	}
+	s.setFiles(s.Dir, byPath)
+	s.confirmations = dir.ReadConfirmations()
 	return nil
 }
 
@@ -283,7 +284,7 @@ func (s *SweepResult) Compare(margin float64) (*compare.Tuning, error) {
 	if t.Advise(trials); t.Advice == nil {
 		return t, nil
 	}
-	if err := s.readConfirmation(t); err != nil {
+	if err := s.setOutcome(t); err != nil {
 		return t, err
 	}
 	return t, s.fallBack(t)

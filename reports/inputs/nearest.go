@@ -64,7 +64,7 @@ func (s *search) readNearest(name string) error {
 	if err != nil {
 		return err
 	}
-	s.omitted.addSubdirectories(below)
+	s.omitted.add(omission{noun: "subdirectory", reason: "not read", maxNames: maxNames, isReadable: true}, below)
 	if !s.isFound {
 		return s.readLogs(s.documents)
 	}
@@ -82,6 +82,9 @@ func (s *search) readLevel(top string, names []string) (below []string, err erro
 		}
 		if err := s.addStored(dir); err != nil {
 			return nil, err
+		}
+		if dir.Lists(store.SweepManifest) { // they are part of the sweep
+			dir.Subdirectories = slices.DeleteFunc(dir.Subdirectories, store.IsConfirmation)
 		}
 		below = append(below, slices.SortedFunc(slices.Values(s.unskipped(dir.Subdirectories)), textfmt.CompareNatural)...)
 		if len(dir.Results) > 0 { // they may have been imported from the logs beside them, which would then count twice
@@ -132,6 +135,7 @@ func (s *search) addStored(dir store.Directory) (err error) {
 		if o.Manifest, err = textio.ReadFile(filepath.Join(dir.Path, store.SweepManifest), maxManifestBytes); cannotOpen(err) {
 			return err
 		}
+		o.Confirmations = dir.ReadConfirmations()
 	}
 	if o.Manifest != nil || dir.Report != "" || dir.Lists(store.AcceptanceResults) {
 		s.set.Stored = append(s.set.Stored, o)

@@ -57,15 +57,6 @@ func (o *omissions) addFiles(noun, reason string, paths []string) {
 	o.add(omission{noun: noun, reason: reason, maxNames: maxExamples}, paths)
 }
 
-func (o *omissions) addSubdirectories(paths []string) {
-	o.add(omission{noun: "subdirectory", reason: "not read", maxNames: maxNames, isReadable: true}, slices.DeleteFunc(paths, isConfirmation))
-}
-
-// isConfirmation reports whether dir holds the launches with which a sweep has confirmed its advice. It is part of the sweep.
-func isConfirmation(dir string) bool {
-	return store.IsSweep(filepath.Dir(dir)) && strings.HasPrefix(filepath.Base(dir), "confirm-")
-}
-
 // addLinks adds the links of dir to directories, and the lost ones that are not in read, whose reader fails.
 func (o *omissions) addLinks(dir *store.Directory, read []string) {
 	isLost := func(link string) bool { return !exists(link) && !slices.Contains(read, link) }

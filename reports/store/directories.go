@@ -95,8 +95,9 @@ func (d *Directory) Lists(name string) bool {
 // Output is what has been read of the directory of a sweep or an acceptance, finished or not.
 type Output struct {
 	Directory
-	Manifest []byte                     // nil unless it is a sweep
-	Records  map[string][]record.Result // by the path of their file
+	Manifest      []byte                     // nil unless it is a sweep
+	Records       map[string][]record.Result // by the path of their file
+	Confirmations map[string]Confirmation    // of a sweep, by their path
 }
 
 // LacksVerdict reports whether o is an acceptance that has not written its report: it is running, was killed, or had a full disk.
@@ -115,7 +116,7 @@ func IsMainResults(path string) bool { return filepath.Base(path) == AcceptanceR
 func isOwnFile(name string) bool {
 	return slices.Contains([]string{
 		"failing_nodes.txt", "passing_nodes.txt", "node_status.txt", "report.md", PageFile, "junit.xml", "auto-profile.yaml",
-		SweepManifest, "nccl_tuner.conf", "next.yaml", "skipped.txt",
+		SweepManifest, "nccl_tuner.conf", "next.yaml", SkippedFile,
 	}, name)
 }
 
