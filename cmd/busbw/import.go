@@ -74,11 +74,11 @@ func (f *reportFlags) showImported(out, errs io.Writer, files []string, set *inp
 		}
 	}
 	v := f.judge(files, set)
-	attached := conclusion.Attachments{Findings: attachedLimits(v.Limits, f.format), Final: &v.Conclusion}
+	attached := conclusion.Attachments{Findings: attachedLimits(v.Limits, f.format), Final: &v.Conclusion, Calls: set.Attachments.Calls}
 	if isStandaloneFormat(f.format) {
 		attached = v.Standalone()
 	}
-	if len(set.Records) > 0 || isStandaloneFormat(f.format) {
+	if len(set.Records) > 0 || len(attached.Calls) > 0 || isStandaloneFormat(f.format) {
 		if f.format == fmtutil.TableFormat {
 			fmt.Fprintln(out)
 		}

@@ -49,14 +49,15 @@ func allowedImports() map[string]string {
 		"worker/gpu":       "collectives",
 		"worker/nccl":      "collectives",
 
-		"reports/inputs":  "reports/imports",
-		"reports/imports": "reports/nccllog reports",
-		"reports/nccllog": "reports/record",
-		"reports/render":  "reports",
-		"reports":         "reports/record",
-		"reports/record":  "collectives",
-		"rdma":            "collectives",
-		"collectives":     "",
+		"reports/inputs":   "reports/imports",
+		"reports/imports":  "reports/nccllog reports",
+		"reports/nccllog":  "reports/workload reports/record",
+		"reports/render":   "reports",
+		"reports":          "reports/workload reports/record",
+		"reports/workload": "reports/record",
+		"reports/record":   "collectives",
+		"rdma":             "collectives",
+		"collectives":      "",
 	}
 }
 

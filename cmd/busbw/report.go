@@ -19,7 +19,9 @@ import (
 	"busbw/reports/render"
 	"busbw/reports/sliceutil"
 	"busbw/reports/store"
+	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
+	"busbw/reports/workload"
 	"busbw/worker/capture"
 )
 
@@ -55,6 +57,8 @@ only if it has no results or logs at any depth. A warning names what is left out
 
 A sweep is shown with its advice, an acceptance as the screen that it printed,
 and tests from several files as a grid. --format detail lists every measurement.
+The log of a job is shown as a table of its calls, if it was written with
+NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,COLL NCCL_DEBUG_FILE=logs/nccl.%h.%p.log.
 With --profile, each test is shown beside its limit. With --min or --leaves,
 results and two-node logs are judged as a pair test.
 
@@ -132,6 +136,9 @@ func (f *reportFlags) run(out, errs io.Writer, args []string) error {
 	set, draft, err := f.read(args, others)
 	defer draft.close()
 	warn(errs, set.Warnings)
+	if set.LacksCalls() {
+		terminal.Notice(errs, "busbw: note: "+workload.ErrNoCalls.Error())
+	}
 	if errors.Is(err, inputs.ErrNoResults) {
 		err = cmp.Or(others.err, err)
 	}

@@ -183,6 +183,7 @@ func (f *reportFlags) showViews(out, errs io.Writer, set *inputs.Set, tables *pa
 	}
 	fmt.Fprintln(out)
 	joined := inputs.Join(others)
+	joined.Attachments.Calls = set.Attachments.Calls
 	return views, &joined, nil
 }
 
@@ -238,16 +239,30 @@ func (f *reportFlags) writeMeasurements(out, errs io.Writer, loaded *imports.Loa
 	} else if err != nil {
 		return err
 	}
-	if len(loaded.Results) > 0 && (!around.Empty() || len(logged) > 0) && !render.ShowsAttachments(f.format) {
-		fmt.Fprintf(errs, "busbw: note: %s are not shown in %s; html, md, table and detail show them\n",
-			textfmt.Count(len(around.Findings)+len(logged), "finding"), f.format)
-	}
+	noteNotShown(errs, f.format, loaded)
 	noteDifferences(errs, f.format, loaded.Results)
 	if f.format == fmtutil.NCCLFormat && render.LacksHalf(loaded.Results) {
 		fmt.Fprintln(errs, "busbw: note: N/A marks sizes that were measured only in place or only out of place; "+
 			"programs that parse the text of nccl-tests expect both (busbw run --inplace both)")
 	}
 	return nil
+}
+
+// noteNotShown names what a format has no place for.
+func noteNotShown(errs io.Writer, format string, loaded *imports.Loaded) {
+	around, hasResults := loaded.Attachments, len(loaded.Results) > 0
+	findings, hasCalls := len(around.Findings)+len(loaded.Ends.Findings()), len(around.Calls) > 0
+	around.Calls = nil
+	var hidden []string
+	if (hasResults || hasCalls) && (findings > 0 || !around.Empty()) {
+		hidden = append(hidden, textfmt.Count(findings, "finding"))
+	}
+	if hasResults && hasCalls {
+		hidden = append(hidden, "the calls of a job")
+	}
+	if hidden != nil && !render.ShowsAttachments(format) {
+		fmt.Fprintf(errs, "busbw: note: %s are not shown in %s; html, md, table and detail show them\n", strings.Join(hidden, " and "), format)
+	}
 }
 
 // writeEachConclusion writes some conclusions, and then that of all files.

@@ -60,6 +60,9 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 		c.Propose(conclusion.StepUndecided, conclusion.NextWholeLog)
 	}
 	v.Limits.requireEvidence(c)
+	if calls := loaded.Attachments.Calls; len(calls) > 0 && len(loaded.Records) == 0 && c.OK() && c.Nodes == "" {
+		c.Nodes, c.Data = calls.Summary(), ""
+	}
 	c.AddNote(loaded.Ends.Unlisted())
 	c.FillIn(v.Limits.wordForFiles)
 	return v
@@ -112,5 +115,7 @@ func (l Limits) wordForFiles(step conclusion.Step) string {
 // Standalone returns the conclusion of logs with their findings and limits, for a page or a JUnit report. These are read without the
 // exit status and the summary, so a warning too becomes the first line.
 func (v *FileVerdict) Standalone() conclusion.Attachments {
-	return imports.Attach(v.Conclusion, slices.Concat(v.logged, v.Limits.Findings))
+	a := imports.Attach(v.Conclusion, slices.Concat(v.logged, v.Limits.Findings))
+	a.Calls = v.Page.Calls
+	return a
 }

@@ -6,6 +6,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/straggler"
+	"busbw/reports/workload"
 )
 
 // Attachments are the findings, topologies and verdicts that a report shows next to its results.
@@ -20,6 +21,8 @@ type Attachments struct {
 	Pairs      []PairTable // parsed from other programs; measured pairs are in the results
 
 	PairVerdicts []straggler.PairVerdict // on the pair matrices, both measured and in Pairs
+
+	Calls workload.Table // in the logs of a job; Add ignores them, because only a workload.Tally can merge them
 }
 
 // PairTable is a table of bandwidths between nodes.
@@ -34,7 +37,8 @@ type PairTable struct {
 
 // Empty reports whether there is nothing to show.
 func (a *Attachments) Empty() bool {
-	return len(a.Findings)+len(a.Topologies)+len(a.Odd)+len(a.Accepted)+len(a.Diagnoses)+len(a.PairVerdicts) == 0 && a.Said == nil
+	n := len(a.Findings) + len(a.Topologies) + len(a.Odd) + len(a.Accepted) + len(a.Diagnoses) + len(a.PairVerdicts) + len(a.Calls)
+	return n == 0 && a.Said == nil
 }
 
 // Add merges b into a.

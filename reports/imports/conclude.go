@@ -79,7 +79,7 @@ func (e *Ends) Add(t *Text) {
 			e.unread++
 		}
 	}
-	if t.Records == 0 && len(t.Runs) == 0 && t.Attachments.Empty() && !t.Bad() {
+	if t.Records == 0 && len(t.Runs) == 0 && t.Attachments.Empty() && t.Workload == nil && !t.Bad() {
 		e.empty = append(e.empty, textfmt.Sanitize(t.Name, 200))
 	}
 	e.addCause(t.cause())

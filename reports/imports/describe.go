@@ -74,6 +74,8 @@ func (t *Text) headline() string {
 		return fmt.Sprintf("a results file of busbw with %d result%s", t.Records, textfmt.Plural(t.Records))
 	case n == 0 && t.Lines == 0:
 		return "empty"
+	case t.Workload != nil:
+		return "calls of NCCL in " + textfmt.Count(t.Lines, "line")
 	case n == 0:
 		return fmt.Sprintf("no test in %d line%s, %d result%s", t.Lines, textfmt.Plural(t.Lines), t.Records, textfmt.Plural(t.Records))
 	}

@@ -31,6 +31,7 @@ import (
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
 	"busbw/reports/textio"
+	"busbw/reports/workload"
 )
 
 // Text is what a log contains, apart from its records.
@@ -47,6 +48,10 @@ type Text struct {
 	Warnings    []string               // "name:line: text" for what was skipped or is doubtful
 	Calls       []*PerfCall            // where each perftest ran
 	IsLog       bool                   // it is lines of text, which may include the output of other tools
+	IsOfNCCL    bool                   // it has NCCL's messages of level INFO
+
+	// Workload is nil unless the text is the log of a job, with calls of NCCL. The caller may take them out.
+	Workload *workload.Tally
 
 	path      ncclpath.Path  // of NCCL, in the whole text
 	parts     []nccllog.Part // what its jobs show about their hosts
@@ -55,8 +60,10 @@ type Text struct {
 	unlisted  string         // why busbw check --from may say more, with its command
 }
 
-// IsEmpty reports whether a text has no record, run or finding.
-func (t *Text) IsEmpty() bool { return t.Records == 0 && len(t.Runs) == 0 && len(t.Findings) == 0 }
+// IsEmpty reports whether a text has no record, run, finding or call.
+func (t *Text) IsEmpty() bool {
+	return t.Records == 0 && len(t.Runs) == 0 && len(t.Findings) == 0 && t.Workload == nil
+}
 
 // Run is one run: what one call of a benchmark printed for one communicator.
 type Run = parser.TestRun
@@ -160,8 +167,9 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	case formatJSON:
 		text.straggler, err = readJSON(sink, in)
 	case formatText:
-		job := nccltests.NewJob()
-		err = readLines(sink, job, in)
+		job, calls := nccltests.NewJob(), new(nccllog.Calls)
+		err = readLines(sink, job, calls, in)
+		text.addCalls(sink, calls)
 		text.IsLog, text.path, text.parts = true, ncclpath.Of(job.NCCL.Paths()), job.Parts
 	}
 	if sink.Err() != nil {
@@ -173,6 +181,19 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	text.Warnings = append(text.Warnings, sink.Warnings()...)
 	text.Warnings = append(text.Warnings, in.TakeWarnings()...)
 	return text, err
+}
+
+// addCalls adds the calls of a log, unless they may be those of a benchmark.
+func (t *Text) addCalls(sink *parser.Sink, calls *nccllog.Calls) {
+	if t.IsOfNCCL = calls.HasMessages; sink.Records > 0 || len(sink.Runs) > 0 {
+		return
+	}
+	for _, doubt := range calls.Doubts() {
+		sink.Warn(0, "%s", doubt)
+	}
+	if tally := calls.Tally; !tally.IsEmpty() { // a copy, so that the rest of calls is freed
+		t.Workload = &tally
+	}
 }
 
 type format int

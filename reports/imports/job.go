@@ -55,7 +55,7 @@ func ReadJob(r io.Reader) (Job, error) {
 		}
 		return nil
 	})
-	if err := readLines(sink, reader, in); err != nil {
+	if err := readLines(sink, reader, new(nccllog.Calls), in); err != nil {
 		return job, err
 	}
 	text := &Text{Runs: sink.Runs, Findings: sink.Findings, Records: sink.Records}

@@ -14,6 +14,7 @@ import (
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/lineprefix"
+	"busbw/reports/nccllog"
 	"busbw/reports/textio"
 )
 
@@ -27,6 +28,7 @@ type logReader struct {
 	*parser.Sink
 	readers      []toolReader
 	job          *nccltests.Job
+	calls        *nccllog.Calls
 	byLabel      map[string]*process
 	processes    []*process // in order of appearance
 	unknownTable tables.Unknown
@@ -41,13 +43,14 @@ type process struct {
 }
 
 // readLines parses a text line by line.
-func readLines(sink *parser.Sink, job *nccltests.Job, in *textio.Text) error {
-	l := &logReader{Sink: sink, readers: readers(), job: job, byLabel: map[string]*process{}}
+func readLines(sink *parser.Sink, job *nccltests.Job, calls *nccllog.Calls, in *textio.Text) error {
+	l := &logReader{Sink: sink, readers: readers(), job: job, calls: calls, byLabel: map[string]*process{}}
 	for sink.Err() == nil {
 		line, err := in.Next(maxLine)
 		sink.LineNo = in.Line
 		if err == nil {
 			l.job.LineTruncated = in.Unterminated
+			l.calls.Parse(line)
 			l.parseEscaped(line)
 			continue
 		}
@@ -160,7 +163,7 @@ func (l *logReader) finish() {
 	switch {
 	case l.LineNo == 0:
 		l.Warn(0, "it is empty")
-	case len(l.Runs) > 0 || len(l.Findings) > 0:
+	case len(l.Runs) > 0 || len(l.Findings) > 0 || !l.calls.IsEmpty():
 	case l.unknownTable.HasRows:
 		l.Warn(l.unknownTable.Line,
 			"a table with the columns %.200s is not recognized: expected columns named size (in bytes), time (in µs) and busbw (in GB/s)",

@@ -26,6 +26,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textio"
+	"busbw/reports/workload"
 )
 
 // ErrNoResults means that an argument stands for nothing that could be read.
@@ -88,6 +89,7 @@ func Read(args []string, o Options) (*Set, error) {
 	s.Loaded = Join(s.Files)
 	s.Stored, s.Warnings = stored, slices.Concat(asOneWarning(s.LeftOut), r.warnings, s.Warnings)
 	s.shareRecords()
+	r.addCalls()
 	if err == nil && !s.Ends.HasContent() && s.Attachments.Empty() && !r.hasOthers {
 		err = fmt.Errorf("%s: %w", strings.Join(args, ", "), ErrNoResults)
 	}
@@ -148,7 +150,8 @@ type reader struct {
 	set       Set
 	named     map[string]bool // the absolute paths of the arguments
 	warnings  []string
-	stored    int // the number of files that Store has got
+	calls     workload.Tally // of all files, which would take too much memory with a tally each
+	stored    int            // the number of files that Store has got
 	hasOthers bool
 	hasReport bool
 }
@@ -194,6 +197,9 @@ func (r *reader) readNamed(path string) error {
 func (r *reader) add(f File) error {
 	if f.Text != nil {
 		r.set.Files = append(r.set.Files, f)
+	}
+	if f.Text != nil && f.Text.Workload != nil {
+		r.calls.Take(f.Text.Workload)
 	}
 	return f.err
 }

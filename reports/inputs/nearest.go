@@ -190,10 +190,11 @@ func (s *search) readLogs(paths []string) error {
 	return nil
 }
 
-// isLog reports whether a file shows a test or what went wrong before one, or is a report of busbw.
+// isLog reports whether a file shows a test, what went wrong before one or the calls of a job, or is a report of busbw.
 func (f *File) isLog() bool {
 	t := f.Text
-	return t != nil && (t.Records > 0 || len(t.Runs) > 0 || t.Bad() || record.Worst(t.Findings) == record.Warn || !t.Attachments.Empty())
+	return t != nil && (t.Records > 0 || len(t.Runs) > 0 || t.Bad() || record.Worst(t.Findings) == record.Warn || t.Workload != nil ||
+		!t.Attachments.Empty())
 }
 
 // withoutExtracts leaves out the logs that do not list their nodes if others do, because those are mostly extracts. One that shows

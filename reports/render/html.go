@@ -73,6 +73,7 @@ type page struct {
 	Matrices []*pageMatrix
 	Accept   []pageAccept // verdicts of busbw accept
 	Checks   *pageChecks  // nil if there are no findings
+	Calls    *pageTable   // of a job; may be nil
 	Plans    []pagePlan   // measured grids, and predictions of busbw plan
 	Runs     []pageRun
 	Folded   bool // collapse the runs, which are only evidence for the verdict
@@ -171,7 +172,7 @@ func newPage(results []record.Result, a *conclusion.Attachments) *page {
 		Plans: plans, Charts: hasCharts,
 		Class: verdictClass(c.Verdict), About: describeRun(results, a), Causes: pageCauses(a), Matrices: pageMatrices(results, a),
 		Accept: pageAcceptances(a.Accepted, a.WorstAcceptance()), Checks: newPageChecks(otherFindings(a)), Runs: runPages(runs),
-		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a),
+		Odd: textfmt.PrintableAll(a.Odd), Details: detailsOf(results, a), Calls: pageCalls(a.Calls),
 	}
 	p.Title = strings.Join(append([]string{"busbw"}, p.About...), ", ")
 	p.Heading, p.Summary = headline(acceptanceRows(pageRows(&c, grids != nil), a))

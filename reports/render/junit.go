@@ -209,6 +209,9 @@ func junitReport(results []record.Result, a *conclusion.Attachments) junitSuites
 		skipped := &junitMsg{Message: textfmt.Printable(a.Final.Unjudged)}
 		all.add(junitSuite{Name: "busbw coverage", Cases: []junitCase{{Class: "busbw", Name: conclusion.UnjudgedLabel, Skipped: skipped}}})
 	}
+	if calls := pageCalls(a.Calls); calls != nil {
+		all.add(junitCalls(calls))
+	}
 	for i, run := range splitRuns(results) {
 		all.add(junitRun(i, run))
 	}

@@ -66,6 +66,9 @@ func writeMarkdownWith(b *bytes.Buffer, results []record.Result, a *conclusion.A
 			fmtutil.WriteMarkdownRow(b, textfmt.PrintableAll([]string{string(f.Verdict), nodes, f.Subject, f.Got, f.Want, f.Remedy}))
 		}
 	}
+	if calls := pageCalls(a.Calls); calls != nil {
+		writeCallsMarkdown(b, calls)
+	}
 	grids, runs := splitGrids(results)
 	if grids != nil {
 		grids.writeMarkdown(b)

@@ -72,7 +72,7 @@ func HasHeader(format string) bool {
 var ErrNoPlace = errors.New("the format cannot show findings")
 
 // RenderWith is like Render, but also shows the attachments if the format can. Other formats show only the results,
-// and return ErrNoPlace if there are none.
+// or else the calls of a job, and return ErrNoPlace if there are neither.
 //
 // junit and prom include the verdicts of acceptances and profiles, and the command's own.
 func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.Attachments) error {
@@ -87,6 +87,8 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 	case name == fmtutil.JUnitFormat && (concluded || !a.Empty()):
 		all := junitReport(results, &a)
 		return all.write(w)
+	case len(a.Calls) > 0 && len(results) == 0 && !judged && !ShowsAttachments(name):
+		return writeCalls(w, name, a.Calls)
 	case name == fmtutil.PrometheusFormat && (judged || concludesResults):
 		return writeMetricsWith(w, results, &a)
 	case a.Empty() && !(concluded && isPage), !ShowsAttachments(name) && len(results) > 0:
@@ -107,6 +109,19 @@ func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.
 			return err
 		}
 		fmt.Fprintln(w)
+	}
+	return writeAttachments(w, name, &a)
+}
+
+// writeAttachments writes the attachments in a format of the terminal.
+func writeAttachments(w io.Writer, name string, a *conclusion.Attachments) error {
+	if len(a.Calls) > 0 {
+		if err := writeCalls(w, name, a.Calls); err != nil {
+			return err
+		}
+		if len(a.Findings) > 0 {
+			fmt.Fprintln(w)
+		}
 	}
 	for i := range a.Accepted {
 		fmt.Fprintln(w, acceptanceText(&a.Accepted[i]))

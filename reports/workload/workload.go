@@ -6,7 +6,10 @@ package workload
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
+
+	"busbw/reports/textfmt"
 )
 
 // Variables make NCCL log the calls of a job, with a file for each process.
@@ -48,9 +51,22 @@ func (t Table) Volume() (bytes float64) {
 }
 
 // Sort puts the largest volume first.
-func (t Table) Sort() {
-	slices.SortFunc(t, func(a, b Case) int {
-		return cmp.Or(cmp.Compare(b.Volume(), a.Volume()), cmp.Compare(a.Op, b.Op), cmp.Compare(a.Dtype, b.Dtype),
-			cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(b.Ranks, a.Ranks), cmp.Compare(b.Nodes, a.Nodes))
-	})
+func (t Table) Sort() { slices.SortFunc(t, compare) }
+
+func compare(a, b Case) int {
+	return cmp.Or(cmp.Compare(b.Volume(), a.Volume()), cmp.Compare(a.Op, b.Op), cmp.Compare(a.Dtype, b.Dtype),
+		cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(b.Ranks, a.Ranks), cmp.Compare(b.Nodes, a.Nodes))
+}
+
+// Summary returns the number of calls and cases, and the operation with the largest volume. t must not be empty.
+func (t Table) Summary() string {
+	calls, volumes, top := 0, map[string]float64{}, t[0].Op
+	for _, c := range t {
+		calls += int(c.Calls)
+		if volumes[c.Op] += c.Volume(); volumes[c.Op] > volumes[top] {
+			top = c.Op
+		}
+	}
+	return fmt.Sprintf("%s of NCCL in %s; %s has %s of the bytes", textfmt.Count(calls, "logged call"), textfmt.Count(len(t), "case"),
+		top, textfmt.Percent(volumes[top]/t.Volume()))
 }

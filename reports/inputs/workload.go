@@ -1,0 +1,41 @@
+package inputs
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"busbw/reports/textfmt"
+	"busbw/reports/workload"
+)
+
+// ReadWorkload returns the calls in the logs of a job. Its error wraps [workload.ErrNoCalls] if there are none.
+func ReadWorkload(args []string) (table workload.Table, warnings []string, err error) {
+	set, err := Read(args, Options{})
+	switch table = set.Attachments.Calls; {
+	case err != nil && (len(table) > 0 || !errors.Is(err, ErrNoResults)):
+		return nil, set.Warnings, err
+	case len(table) > 0:
+		return table, set.Warnings, nil
+	case len(set.Records) > 0:
+		warnings = []string{"the calls in the log of a benchmark do not count"}
+	}
+	return nil, warnings, fmt.Errorf("%s: %w", strings.Join(args, ", "), workload.ErrNoCalls)
+}
+
+// LacksCalls reports whether a set has nothing but logs of NCCL that show no test, no call and no failure.
+func (s *Set) LacksCalls() bool {
+	files := slices.Concat(s.Files, s.Strays)
+	saysMore := func(f File) bool { return f.Text != nil && (len(f.Text.Runs) > 0 || f.Text.Bad()) }
+	isOfNCCL := func(f File) bool { return f.Text != nil && f.Text.IsOfNCCL }
+	return len(s.Records) == 0 && s.Attachments.Empty() && slices.ContainsFunc(files, isOfNCCL) && !slices.ContainsFunc(files, saysMore)
+}
+
+// addCalls gives the set the calls of all its files.
+func (r *reader) addCalls() {
+	r.set.Attachments.Calls = r.calls.Table()
+	if n := r.calls.Uncounted; n > 0 {
+		r.set.Warnings = append(r.set.Warnings, "the logs have too many GPUs and cases: skipped "+textfmt.Count(int(n), "call"))
+	}
+}
