@@ -186,7 +186,8 @@ func (in *Input) compareNodes(problems []*problem, others [][]record.Finding) {
 	sharing := in.newSharing(append(slices.Clip(others), shownFindings(in.index().devices), in.pairFindings())...)
 	var failed []record.Finding
 	for _, p := range problems {
-		p.likePeers = sharing.isLikePeers(&p.finding) && (p.culprit == nil || in.portsBelow(p.culprit) != nil)
+		isUnsteady := p.culprit != nil && p.culprit.Unsteady != nil // its limit follows from its own usual rate
+		p.likePeers = !isUnsteady && sharing.isLikePeers(&p.finding) && (p.culprit == nil || in.portsBelow(p.culprit) != nil)
 		if p.finding.Verdict == record.Fail && !p.likePeers {
 			p.onMost, failed = sharing.has(&p.finding), append(failed, p.finding)
 		}

@@ -145,3 +145,17 @@ func TestThresholdsOfLikeItsPeers(t *testing.T) {
 	relative[0].Measured.Relative = true
 	expectThat(t, "it stood out from other peers", "a....", sharedLetters(Input{Findings: relative}))
 }
+
+// The dips of an unsteady port are judged by its own usual rate, so there is no limit that a user could agree on.
+func TestUnsteadyPortKeepsItsRemedyAmongNoisyPeers(t *testing.T) {
+	in := cluster(6, 1, nil, nil)
+	for i := range in.Table.Bandwidth {
+		in.Table.Bandwidth[i].Value = 42 + float64(i%13)
+	}
+	in.Pairs.Culprits = []pairs.Culprit{{Kind: pairs.Port, Nodes: []string{"n1"}, Verdict: record.Warn, Confidence: record.ConfidenceMedium,
+		GBps: 43, Want: 46, Unsteady: &pairs.Dips{Slow: 9, Tests: 180}, Why: []string{"it lagged"}}}
+	said := strings.Join(strings.Fields(screenOf(t, Judge(in))), " ")
+	if !strings.Contains(said, pairs.UnsteadyRemedy) || strings.Contains(said, likePeersRemedy) {
+		t.Error(said)
+	}
+}

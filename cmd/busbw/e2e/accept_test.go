@@ -121,14 +121,15 @@ func TestAcceptBesideADeadWorker(t *testing.T) {
 	}
 }
 
-// A node whose link slows down during the soak fails, and its finding gives the time.
+// Only the node whose link slows down during the soak fails, and its finding gives the time. Busy CPUs can make another port
+// really lag, which leaves its node unverified. Slow links and tests of 30 ms make that rare.
 func TestAcceptSoak(t *testing.T) {
-	f := newFabric(t, []string{"400mbit", "400mbit", "400mbit", "400mbit", ""})
+	f := newFabric(t, []string{"100mbit", "100mbit", "100mbit", "100mbit", ""})
 	join := f.workers(t, 1)
 	folder := filepath.Join(t.TempDir(), "out")
 	errs := &launch.Tail{}
 	cmd, out, _ := clitest.Command(t,
-		append([]string{"accept", "--soak", "25s", "--min", "0.001", "--min-both", "0.001", "--bytes", "64K", "--time", "5ms", "--watch", "0s", "--out", folder}, join...)...)
+		append([]string{"accept", "--soak", "25s", "--min", "0.001", "--min-both", "0.001", "--bytes", "64K", "--time", "30ms", "--watch", "0s", "--out", folder}, join...)...)
 	cmd.Stderr = errs
 	f.inside(t, cmd, f.nodes-1)
 	if err := cmd.Start(); err != nil {
@@ -140,10 +141,11 @@ func TestAcceptSoak(t *testing.T) {
 	}
 	f.slowDownNode2(t, filepath.Join(folder, "soak.jsonl.zst"), 20*3, errs)
 	status := clitest.ExitCode(cmd.Wait())
-	failing, err := os.ReadFile(filepath.Join(folder, "failing_nodes.txt"))
-	if status != exitFound || err != nil || !strings.Contains(string(failing), "n2\n") ||
-		strings.Count(string(failing), "\n") != 1 || !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "times as long as usual since") {
-		t.Errorf("exit %d, %v, failing: %q\n%s%s", status, err, failing, errs, out)
+	nodes, err := os.ReadFile(filepath.Join(folder, "node_status.txt"))
+	onlyN2Fails := strings.Contains(string(nodes), "failed n2\n") && strings.Count(string(nodes), "failed ") == 1
+	givesTime := strings.Contains(strings.Join(strings.Fields(out.String()), " "), "times as long as usual since")
+	if status != exitFound || err != nil || !onlyN2Fails || !givesTime {
+		t.Errorf("exit %d, %v, nodes: %q\n%s%s", status, err, nodes, errs, out)
 	}
 }
 
