@@ -80,7 +80,8 @@ func ReadJob(r io.Reader) (Job, error) {
 	isExplained := len(job.Errors)+len(job.BadResults)+len(job.Unfinished) > 0
 	if !isExplained || job.NCCL.Cancelled() {
 		cause := text.cause()
-		job.Unfinished = slices.Insert(job.Unfinished, 0, Problem{Finding: record.Finding{Got: cause.Got, Remedy: cause.Remedy}})
+		problem := Problem{Finding: record.Finding{Got: cause.Got, Remedy: cause.Remedy, Retry: cause.Retry}}
+		job.Unfinished = slices.Insert(job.Unfinished, 0, problem)
 	}
 	return job, nil
 }
@@ -113,7 +114,7 @@ func (j *Job) addRun(run *Run, hasWrongRows bool) {
 	case run.Bad():
 		p.Got = "a test has no result"
 		if run.Cause != "" {
-			p.Got, p.Remedy = run.Cause, run.Remedy
+			p.Got, p.Remedy, p.Retry = run.Cause, run.Remedy, run.Retry
 		}
 		j.Unfinished = append(j.Unfinished, p)
 	}

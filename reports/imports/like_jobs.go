@@ -262,3 +262,13 @@ func (c *Comparison) Findings() []record.Finding {
 	}
 	return findings
 }
+
+// ReplaceTriedSteps replaces each remedy in found that proposes a setting which one of the jobs has tried.
+func (c *Comparison) ReplaceTriedSteps(found []record.Finding) {
+	tried := triedAfterFailure(slices.Concat(c.trials, trainingTrials(nccllog.Jobs(c.parts))))
+	for i := range found {
+		if f := &found[i]; tried[nccllog.Setting{Name: f.Retry.Name, Value: f.Retry.Value}] {
+			f.Remedy = cmp.Or(f.Retry.Otherwise, nccllog.UnknownRemedy(""))
+		}
+	}
+}

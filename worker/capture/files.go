@@ -58,7 +58,8 @@ type CheckOptions struct {
 }
 
 // CheckFiles judges captures, and compares the nodes with each other.
-// A file without recognized output is an error if it was named, and otherwise a finding: silence would look like a pass.
+// A file without recognized output is a finding, because silence would look like a pass. If it was named and is no benchmark's log,
+// it is an error.
 func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 	all := collection{facts: map[string]map[string]string{}, outputs: outputs{}, parts: partsByNode{}}
 	jobs := newJobFiles()
@@ -67,11 +68,15 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 	for i, node := range section.NodesOfFiles(sliceutil.Map(files, func(f File) string { return f.Path })) {
 		file := &files[i]
 		jobs.add(node, file.Reading)
+		all.jobs.Add(file.Path, file.jobs)
+		if file.Benchmark {
+			benchmarks = append(benchmarks, unjudgedBenchmark(file.Path))
+		}
 		switch {
+		case file.Benchmark && errors.Is(file.Err, ErrNothing):
+			all.addUnread(node, file, "a benchmark's log that shows nothing about its nodes; NCCL_DEBUG=INFO would")
 		case !file.Named && (errors.Is(file.Err, ErrNothing) || errors.Is(file.Err, textio.ErrEmpty)):
-			all.findings = append(all.findings, record.Finding{
-				ID: findingid.Output, Node: node, Subject: filepath.Base(file.Path), Verdict: record.Unknown, Got: "no recognized output",
-			})
+			all.addUnread(node, file, "no recognized output")
 		case file.Err != nil:
 			return nil, file.Err
 		default:
@@ -80,13 +85,9 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 				file.Counters[k].Time = cmp.Or(file.Changed, file.Counters[k].Time)
 			}
 			all.add(node, file.Reading)
-			all.jobs.Add(file.Path, file.jobs)
-			if file.Benchmark {
-				benchmarks = append(benchmarks, unjudgedBenchmark(file.Path))
-			}
 		}
 	}
-	if !recognized {
+	if !recognized && benchmarks == nil {
 		return nil, fmt.Errorf("%s: %w", o.Name, ErrNothing)
 	}
 	all.findings = append(all.causesFirst(), all.jobs.Findings()...)
@@ -99,11 +100,13 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 		all.addFactsOfParts()
 		found = o.Judge(record.Checks{Findings: found, Nodes: all.nodes(found)})
 	}
-	if !markUnjudged(found) {
+	if !markUnjudged(found) && benchmarks == nil {
 		return nil, fmt.Errorf("%s: nothing could be checked: %s", o.Name, firstReason(found))
 	}
 	found = slices.Concat(found, all.outputs.missing(found), benchmarks)
-	return append(found, doubtOthers(found)...), nil
+	found = append(found, doubtOthers(found)...)
+	all.jobs.ReplaceTriedSteps(found)
+	return found, nil
 }
 
 // collection accumulates the readings of several files.
@@ -163,6 +166,13 @@ func (c *collection) add(fileNode string, got Reading) {
 			c.addFact(fact, qualify(node), value)
 		}
 	}
+}
+
+// addUnread adds the finding that a file shows nothing about its node.
+func (c *collection) addUnread(node string, file *File, why string) {
+	c.findings = append(c.findings, record.Finding{
+		ID: findingid.Output, Node: node, Subject: filepath.Base(file.Path), Verdict: record.Unknown, Got: why,
+	})
 }
 
 // causesFirst returns the findings in the order of their rank. Of equal causes of jobs, the order of the files does not decide the first.

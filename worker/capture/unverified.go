@@ -139,7 +139,8 @@ func doubtOthers(found []record.Finding) (out []record.Finding) {
 			isSettled[f.Node] = true
 			out = append(out, record.Finding{
 				ID: findingid.Launch, Node: f.Node, Subject: "a failure", Verdict: record.Unknown,
-				Got: "it names no node: " + failure.Subject + ": " + failure.Got, Evidence: failure.Evidence, Remedy: failure.Remedy,
+				Got: "it names no node: " + failure.Subject + ": " + failure.Got, Evidence: failure.Evidence,
+				Remedy: failure.Remedy, Retry: failure.Retry,
 			})
 		}
 	}

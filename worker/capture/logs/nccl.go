@@ -210,8 +210,9 @@ func hasFailure(found []record.Finding, id string) bool {
 
 // messageFinding returns a finding about a message of NCCL. It names the usual cause, unless a finding has judged that cause.
 func (j *Job) messageFinding(node, line string, verdict record.Verdict, found []record.Finding) record.Finding {
+	guess := j.NCCL.Guess(node, line)
 	f := record.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: verdict,
-		Got: "warning of unknown cause", Want: "no such message", Remedy: j.NCCL.Guess(node, line).Remedy,
+		Got: "warning of unknown cause", Want: "no such message", Remedy: guess.Remedy, Retry: guess.Retry,
 		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}}}
 	d, ok := nccllog.Diagnose(line)
 	if c, isCompletion := nccllog.ParseCompletion(line); isCompletion && c.Failed() {
@@ -219,7 +220,10 @@ func (j *Job) messageFinding(node, line string, verdict record.Verdict, found []
 	}
 	switch {
 	case ok && !slices.ContainsFunc(found, func(other record.Finding) bool { return isOfCause(other.ID, d.ID) }):
-		f.Got, f.Remedy, f.Rank = d.What, cmp.Or(d.Remedy, f.Remedy), d.Rank()
+		f.Got, f.Rank = d.What, d.Rank()
+		if d.Remedy != "" {
+			d.Advise(&f)
+		}
 	case verdict == record.Fail && node != "" && strings.Contains(line, "NCCL WARN"): // it says where the job failed
 		f.Got, f.Rank = nccllog.EndedTheJob, record.Clue
 	case verdict == record.Fail:

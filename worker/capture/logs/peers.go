@@ -35,7 +35,7 @@ func Writers(s section.Section) (all []Writer) {
 func BrokenOff(node string, failure record.Finding) record.Finding {
 	return record.Finding{
 		ID: findingid.Launch, Node: node, Subject: "the job", Verdict: record.Unknown,
-		Got: "did not finish: " + failure.Got, Evidence: failure.Evidence, Remedy: failure.Remedy,
+		Got: "did not finish: " + failure.Got, Evidence: failure.Evidence, Remedy: failure.Remedy, Retry: failure.Retry,
 	}
 }
 
