@@ -42,12 +42,13 @@ func isConcluded(err error) bool {
 }
 
 // writeConclusion ends the output of a command. Formats for programs have no place for it, so there what went wrong or
-// was not judged goes to errs.
-func writeConclusion(out, errs io.Writer, format string, c *conclusion.Conclusion) error {
+// was not judged goes to errs. end is that of exitError.
+func writeConclusion(out, errs io.Writer, format string, c *conclusion.Conclusion, end error) error {
 	if isTerminalFormat(format) {
 		return c.Write(out)
 	}
-	if !c.OK() {
+	isClosingError := end == nil && isConcluded(exitError(c, nil)) && !outputsShareTerminal()
+	if !c.OK() && !isClosingError {
 		terminal.Notice(errs, "busbw: "+textfmt.SanitizeText(c.Nodes))
 	}
 	if c.Found {

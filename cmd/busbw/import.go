@@ -9,10 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
-	"busbw/reports/render"
 )
 
 func importCommand() *cobra.Command {
@@ -38,6 +36,7 @@ Pair tables and the output of system tools are not read.`,
 	return cmd
 }
 
+// runImport is busbw report without other inputs, and with the list of runs. That has their notes and findings.
 func (f *reportFlags) runImport(out, errs io.Writer, files []string) error {
 	set, draft, err := f.read(files, nil)
 	defer draft.close()
@@ -63,31 +62,9 @@ func (f *reportFlags) runImport(out, errs io.Writer, files []string) error {
 	if err := draft.commit(errs, set); err != nil {
 		return err
 	}
-	return f.showImported(out, errs, files, set)
-}
-
-// showImported prints the results, the limits and the conclusion. The list of runs has shown the findings.
-func (f *reportFlags) showImported(out, errs io.Writer, files []string, set *inputs.Set) error {
-	if f.format == fmtutil.JSONFormat { // it is read like a results file
-		for _, file := range set.Files {
-			file.Text.Annotate(file.Records)
-		}
+	if f.format == fmtutil.TableFormat && len(set.Records) > 0 {
+		fmt.Fprintln(out)
 	}
-	v := f.judge(files, set)
-	attached := conclusion.Attachments{Findings: attachedLimits(v.Limits, f.format), Final: &v.Conclusion, Calls: set.Attachments.Calls}
-	if isStandaloneFormat(f.format) {
-		attached = v.Standalone()
-	}
-	if len(set.Records) > 0 || len(attached.Calls) > 0 || isStandaloneFormat(f.format) {
-		if f.format == fmtutil.TableFormat {
-			fmt.Fprintln(out)
-		}
-		if err := render.RenderWith(out, f.format, set.Records, attached); err != nil {
-			return err
-		}
-	}
-	if err := writeLimits(out, errs, f.format, v.Limits); err != nil {
-		return err
-	}
-	return exitError(attached.Final, errors.Join(v.Unreadable, writeConclusion(out, errs, f.format, attached.Final)))
+	f.hasListedFindings = true
+	return f.showResults(out, errs, files, set, nil)
 }

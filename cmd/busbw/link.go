@@ -206,5 +206,5 @@ func (f *linkFlags) show(out, errs io.Writer, got measure.Outcome, end error) (e
 	if got.Stored.Records > 0 {
 		terminal.Notice(errs, got.Stored.String())
 	}
-	return exitError(&c, errors.Join(end, err, writeConclusion(out, errs, f.format, &c)))
+	return exitError(&c, errors.Join(end, err, writeConclusion(out, errs, f.format, &c, end)))
 }

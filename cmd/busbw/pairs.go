@@ -159,8 +159,11 @@ func (f *pairFlags) judge(args []string, in io.Reader, out, errs io.Writer) erro
 		return err
 	}
 	g, err := parse.Files(tree.Name, tree.Files)
+	if parse.LacksPairs(err) || errors.Is(err, parse.ErrNoPerfPairs) {
+		err = fmt.Errorf("%w; busbw report also reads other kinds of input", err)
+	}
 	if err != nil {
-		return fmt.Errorf("--from %w", suggestReport(err))
+		return fmt.Errorf("--from %w", err)
 	}
 	beside := map[string][]conclusion.Acceptance{}
 	for t, file := range g.Files {

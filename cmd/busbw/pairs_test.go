@@ -61,14 +61,14 @@ func TestJUnitOfUndecidedPairs(t *testing.T) {
 func TestPairsNamesTheCommandForOtherFormats(t *testing.T) {
 	for _, c := range []struct{ text, want string }{
 		{"Switch: 0x00000000000000b1 leaf1:\n" +
-			"   7    1[  ] ==( 4X        53.125 Gbps Active/  LinkUp)==>      11    1[  ] \"n1 HCA-1\" ( )\n", "; busbw report reads this input"},
+			"   7    1[  ] ==( 4X        53.125 Gbps Active/  LinkUp)==>      11    1[  ] \"n1 HCA-1\" ( )\n", "busbw report"},
 		{" elements   min (us)   p50 (us)   p99 (us)   max (us)   avg (GB/s)    samples\n" +
 			"     1000        210        220        230        240        0.018         10\n" +
-			"   100000        910        920        930        940        0.435         10\n", "; busbw report reads this input"},
+			"   100000        910        920        930        940        0.435         10\n", "busbw report"},
 		{"hello\n", "node names in its header"},
 	} {
 		f := pairFlags{format: "table"}
-		if err := f.judge([]string{"-"}, strings.NewReader(c.text), io.Discard, io.Discard); err == nil || !strings.HasSuffix(err.Error(), c.want) {
+		if err := f.judge([]string{"-"}, strings.NewReader(c.text), io.Discard, io.Discard); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: %v; expected %q", c.text, err, c.want)
 		}
 	}

@@ -35,6 +35,8 @@ type reportFlags struct {
 	profile        profileFlags
 	loadedProfile  *profile.Profile // nil without --profile
 	pairs          pairFlags        // only --min and --leaves are set
+
+	hasListedFindings bool // import has printed those of the logs
 }
 
 func reportCommand() *cobra.Command {
@@ -138,6 +140,7 @@ func (f *reportFlags) run(out, errs io.Writer, args []string) error {
 	warn(errs, set.Warnings)
 	if set.LacksCalls() {
 		terminal.Notice(errs, "busbw: note: "+workload.ErrNoCalls.Error())
+		terminal.Notice(errs, "busbw: note: busbw check --from gives a status to each node in a log of NCCL")
 	}
 	if errors.Is(err, inputs.ErrNoResults) {
 		err = cmp.Or(others.err, err)
@@ -170,7 +173,7 @@ func (f *reportFlags) read(args []string, others inputs.OtherReader) (*inputs.Se
 	if draft != nil {
 		o.Store = draft.add
 	}
-	set, err := inputs.Read(args, o)
+	set, err := inputs.Read(inputs.JoinOutputs(args), o)
 	return set, draft, err
 }
 
@@ -189,6 +192,9 @@ func (f *reportFlags) sections(out, errs io.Writer, args []string, set *inputs.S
 		kinds := sliceutil.Map(all, func(s section) string { return s.kind })
 		return nil, usageError{fmt.Errorf("--format %s shows one kind of input, but these are %s: give each kind to its own command, "+
 			"or use --format table", f.format, strings.Join(kinds, " and "))}
+	}
+	if tables != nil || others.hasTables {
+		return all, f.pairs.prepareForReport()
 	}
 	return all, nil
 }

@@ -4,16 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"busbw/coordinator/pairs/parse"
-	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
-	"busbw/reports/imports"
-	"busbw/reports/record"
 	"busbw/reports/textio"
 	"busbw/worker/capture"
 )
@@ -70,12 +66,8 @@ func (*otherInputs) Recognizes(source textio.Source) bool {
 	}
 	defer text.Close()
 	const headBytes = 64 << 10
-	return isOtherInput(text.Peek(headBytes))
-}
-
-// isOtherInput reports whether a text begins like a pair table or tool output.
-func isOtherInput(head []byte) bool {
-	return new(otherInputs).Read(textio.Source{Open: func() (*textio.Text, error) { return textio.New(bytes.NewReader(head), "") }})
+	head := func() (*textio.Text, error) { return textio.New(bytes.NewReader(text.Peek(headBytes)), "") }
+	return new(otherInputs).Read(textio.Source{Open: head})
 }
 
 // sections returns those of the pair tables and the tool output. An unknown file keeps them from passing as if it did not exist, unless
@@ -105,9 +97,6 @@ func (o *otherInputs) sections(out, errs io.Writer, hasResults bool) (all []sect
 }
 
 func (o *otherInputs) showTables(out io.Writer) error {
-	if err := o.pairs.prepareForReport(); err != nil {
-		return err
-	}
 	tables, err := o.tables.Input(o.name)
 	if err == nil {
 		err = o.pairs.judgeTables(out, tables, nil)
@@ -135,30 +124,4 @@ func (f *pairFlags) prepareForReport() error {
 		return usageError{err}
 	}
 	return nil
-}
-
-// showPairTest writes the results of busbw pairs, and returns their conclusion. Unlike that command, it does not require a verdict.
-func (f *pairFlags) showPairTest(out io.Writer, tables *parse.Input) (*conclusion.Conclusion, error) {
-	if err := f.prepareForReport(); err != nil {
-		return nil, err
-	}
-	all, err := f.pairJudge().Parsed(tables)
-	if err != nil {
-		return nil, err
-	}
-	return f.write(out, all)
-}
-
-// suggestReport adds a hint to an error about an input without pairs, if busbw report recognizes its format.
-func suggestReport(err error) error {
-	input, ok := errors.AsType[*parse.NoPairsError](err)
-	if !ok {
-		return err
-	}
-	// An error is expected where the start cuts a record; what was read before it is enough.
-	text, _ := imports.Read(bytes.NewReader(input.Start), "", func(record.Result) error { return nil })
-	if text != nil && !text.IsEmpty() || isOtherInput(input.Start) {
-		return fmt.Errorf("%w; busbw report reads this input", err)
-	}
-	return err
 }

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"strings"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
@@ -67,6 +65,11 @@ func (f *reportFlags) judge(args []string, set *inputs.Set) verdict.FileVerdict 
 // each view that ends otherwise.
 func (f *reportFlags) showResults(out, errs io.Writer, args []string, set *inputs.Set, tables *parse.Input) error {
 	noteRunning(errs, args, set)
+	for _, file := range set.Files {
+		if f.format == fmtutil.JSONFormat && !file.Text.Own { // it is read like a results file
+			file.Text.Annotate(file.Records)
+		}
+	}
 	v := f.judge(args, set)
 	if tables != nil && f.judgesPairs() {
 		return f.judgeAsPairs(out, errs, set, tables, &v)
@@ -77,7 +80,7 @@ func (f *reportFlags) showResults(out, errs io.Writer, args []string, set *input
 	}
 	c := &v.Conclusion
 	if set.Ends.HasLogs() && isStandaloneFormat(f.format) {
-		c = v.Standalone().Final
+		c = v.Standalone()
 	}
 	if rest != nil {
 		if err := f.writeMeasurements(out, errs, rest, &v, c, set.LeftOut); err != nil {
@@ -97,13 +100,13 @@ func (f *reportFlags) showResults(out, errs io.Writer, args []string, set *input
 		writeChanges(out, v.Changes)
 	}
 	switch {
-	case len(views) == 1 && rest == nil && v.Limits.Name == "" && endsAlike(views[0], c):
+	case len(views) == 1 && len(set.Stored) <= 1 && rest == nil && v.Limits.Name == "" && endsAlike(views[0], c):
 	case len(accepted) > 1 && isTerminal:
 		err = writeEachConclusion(out, conclusion.OfEach(accepted), c)
 	case len(views) > 0:
 		err = writeEachConclusion(out, nil, c)
 	case set.Ends.HasContent() || isTerminal && c.Nodes != "":
-		err = writeConclusion(out, errs, f.format, c)
+		err = writeConclusion(out, errs, f.format, c, v.Unreadable)
 	}
 	if err != nil {
 		return err
@@ -119,109 +122,33 @@ func endsAlike(a, b *conclusion.Conclusion) bool {
 
 // judgeAsPairs judges by --min and --leaves. These replace the limits that a pair test has stored, but hide no other fault.
 func (f *reportFlags) judgeAsPairs(out, errs io.Writer, set *inputs.Set, tables *parse.Input, v *verdict.FileVerdict) error {
-	if err := f.pairs.prepareForReport(); err != nil {
-		return err
-	}
 	err := f.pairs.judgeTables(out, tables, nil)
 	ofFiles := exitError(&v.Conclusion, v.Unreadable)
-	if isWorse := ofFiles != nil && (err == nil || errors.Is(ofFiles, errFound) && isConcluded(err)); !isWorse || isPairTest(set) {
+	if isPairTest(set) || !isWorse(ofFiles, err) {
 		return err
 	}
 	if isTerminalFormat(f.format) {
 		return cmp.Or(writeEachConclusion(out, nil, &v.Conclusion), ofFiles)
 	}
-	return cmp.Or(writeConclusion(out, errs, f.format, &v.Conclusion), ofFiles)
+	return cmp.Or(writeConclusion(out, errs, f.format, &v.Conclusion, v.Unreadable), ofFiles)
 }
 
-// showViews shows a pair test, sweeps and an acceptance as their own commands did, and returns the conclusions that they ended with.
-// rest is what remains to be shown, or nil.
-func (f *reportFlags) showViews(out, errs io.Writer, set *inputs.Set, tables *parse.Input) (
-	views []*conclusion.Conclusion, rest *imports.Loaded, err error,
-) {
-	if f.format != fmtutil.TableFormat {
-		return nil, &set.Loaded, nil
+// isWorse reports whether outcome a must replace b: anything replaces a pass, and a fault replaces "incomplete".
+func isWorse(a, b error) bool {
+	if b == nil {
+		return a != nil
 	}
-	if tables != nil {
-		c, err := f.pairs.showPairTest(out, tables)
-		return []*conclusion.Conclusion{c}, nil, err
-	}
-	isShown := map[string]bool{} // by directory
-	for i := range set.Stored {
-		stored := &set.Stored[i]
-		var c *conclusion.Conclusion
-		report := acceptanceIn(set, stored)
-		switch {
-		case report != nil && len(set.Attachments.Accepted) > 1: // each gets its conclusion
-			isShown[filepath.Clean(stored.Path)] = true
-		case report != nil:
-			c, err = showAcceptance(out, stored, report)
-		case stored.Manifest != nil:
-			if len(set.Stored) > 1 {
-				fmt.Fprintf(out, "\n== %s\n", textfmt.Printable(stored.Path))
-			}
-			if c, err = showSweep(out, errs, stored, f.format); c == nil { // its launches can still be shown
-				warn(errs, []string{err.Error()})
-				err = nil
-			}
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-		if c != nil {
-			views, isShown[filepath.Clean(stored.Path)] = append(views, c), true
-		}
-	}
-	if len(isShown) > len(views) {
-		fmt.Fprintln(out, "For the measurements and findings of an acceptance, name it alone.")
-	}
-	others := sliceutil.Filter(set.Files, func(file inputs.File) bool { return file.Named || !isShown[filepath.Dir(file.Path)] })
-	switch len(others) {
-	case len(set.Files):
-		return views, &set.Loaded, nil
-	case 0:
-		return views, nil, nil
-	}
-	fmt.Fprintln(out)
-	joined := inputs.Join(others)
-	joined.Attachments.Calls = set.Attachments.Calls
-	return views, &joined, nil
-}
-
-// acceptanceIn returns the report of the acceptance in a directory, or nil.
-func acceptanceIn(set *inputs.Set, dir *store.Output) *imports.Text {
-	for _, file := range set.Files {
-		if file.Path == dir.Report && len(file.Text.Attachments.Accepted) > 0 {
-			return file.Text
-		}
-	}
-	return nil
-}
-
-// showAcceptance prints the screen of an acceptance, and returns how that ends.
-func showAcceptance(out io.Writer, dir *store.Output, text *imports.Text) (*conclusion.Conclusion, error) {
-	var results []record.Result
-	for _, path := range dir.Results {
-		results = append(results, record.WithoutRetried(record.WithoutIncidents(dir.Records[path]))...)
-	}
-	report, err := accept.ParseReport(text.Report, &text.Attachments.Accepted[0], results)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", dir.Path, err)
-	}
-	page := ""
-	if dir.Lists(store.PageFile) {
-		page = filepath.Join(dir.Path, store.PageFile)
-	}
-	c := text.Attachments.Accepted[0].Conclusion()
-	c.Unverified = c.Incomplete && !report.OK() && !c.Failed()
-	return &c, report.WriteTable(out, page)
+	return errors.Is(a, errFound) && isConcluded(b)
 }
 
 // writeMeasurements renders records with their findings. c is the conclusion of all files.
 func (f *reportFlags) writeMeasurements(out, errs io.Writer, loaded *imports.Loaded, v *verdict.FileVerdict, c *conclusion.Conclusion,
 	leftOut []string,
 ) error {
-	around, logged := loaded.Attachments, loaded.Ends.Findings()
-	shown := around
+	shown, logged := loaded.Attachments, loaded.Ends.Findings()
+	if f.hasListedFindings && !isStandaloneFormat(f.format) {
+		logged = nil
+	}
 	shown.Final = c
 	if f.format == fmtutil.HTMLFormat || f.format == fmtutil.MarkdownFormat { // their readers do not see the warnings
 		noted := *c
@@ -239,7 +166,7 @@ func (f *reportFlags) writeMeasurements(out, errs io.Writer, loaded *imports.Loa
 	} else if err != nil {
 		return err
 	}
-	noteNotShown(errs, f.format, loaded)
+	noteNotShown(errs, f.format, loaded, logged)
 	noteDifferences(errs, f.format, loaded.Results)
 	if f.format == fmtutil.NCCLFormat && render.LacksHalf(loaded.Results) {
 		fmt.Fprintln(errs, "busbw: note: N/A marks sizes that were measured only in place or only out of place; "+
@@ -249,9 +176,9 @@ func (f *reportFlags) writeMeasurements(out, errs io.Writer, loaded *imports.Loa
 }
 
 // noteNotShown names what a format has no place for.
-func noteNotShown(errs io.Writer, format string, loaded *imports.Loaded) {
+func noteNotShown(errs io.Writer, format string, loaded *imports.Loaded, logged []record.Finding) {
 	around, hasResults := loaded.Attachments, len(loaded.Results) > 0
-	findings, hasCalls := len(around.Findings)+len(loaded.Ends.Findings()), len(around.Calls) > 0
+	findings, hasCalls := len(around.Findings)+len(logged), len(around.Calls) > 0
 	around.Calls = nil
 	var hidden []string
 	if (hasResults || hasCalls) && (findings > 0 || !around.Empty()) {

@@ -40,7 +40,7 @@ func (f *runFlags) show(out, errs io.Writer, got measure.Outcome, end error) err
 		got.Results[len(got.Results)-1].Minimum = f.MinGBps
 	}
 	v := verdict.OfRun(got, f.forVerdict(got), end)
-	if err := f.print(out, errs, got, &v); err != nil {
+	if err := f.print(out, errs, got, &v, end); err != nil {
 		return err
 	}
 	switch {
@@ -85,7 +85,7 @@ func (f *runFlags) onSameRanks(verb string) string {
 }
 
 // print writes the tables, the path of the results file and the conclusion.
-func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, v *verdict.Verdict) (err error) {
+func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, v *verdict.Verdict, end error) (err error) {
 	if f.format == fmtutil.NCCLFormat {
 		err = f.writeNCCLText(out, errs, got.Results)
 	} else {
@@ -113,7 +113,7 @@ func (f *runFlags) print(out, errs io.Writer, got measure.Outcome, v *verdict.Ve
 			terminal.Notice(errs, "busbw: note: "+text)
 		}
 	}
-	return writeConclusion(out, errs, f.format, &v.Conclusion)
+	return writeConclusion(out, errs, f.format, &v.Conclusion, end)
 }
 
 // failed returns an error if any case could not be measured.

@@ -18,6 +18,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -66,12 +67,7 @@ failed test, a fallback to TCP or to host memory, or a missing node, also earlie
 				return err
 			}
 			if f.from != "" {
-				set, err := inputs.Read(append([]string{f.from}, args...), inputs.Options{})
-				warn(cmd.ErrOrStderr(), set.Warnings)
-				if err != nil && !errors.Is(err, inputs.ErrNoResults) {
-					return err
-				}
-				return f.conclude(cmd.OutOrStdout(), measure.DriftLog(set.Records), nil)
+				return f.judge(cmd.OutOrStdout(), cmd.ErrOrStderr(), append([]string{f.from}, args...))
 			}
 			// By default, garbage doubles the memory. A fixed limit would thrash with the longer history of an earlier release.
 			if os.Getenv("GOGC") == "" {
@@ -121,6 +117,17 @@ func (f *watchFlags) check() error {
 		return nil
 	}
 	return cmp.Or(checkPairMemory(f.Memory), f.checkPlacement(nil))
+}
+
+// judge concludes stored histories. The log of a benchmark is none: its tests would count as rounds, and its failures would be lost.
+func (f *watchFlags) judge(out, errs io.Writer, args []string) error {
+	set, err := inputs.Read(args, inputs.Options{})
+	warn(errs, set.Warnings)
+	if err != nil && !errors.Is(err, inputs.ErrNoResults) {
+		return err
+	}
+	own := sliceutil.Filter(set.Files, func(file inputs.File) bool { return file.Text.Own })
+	return f.conclude(out, measure.DriftLog(inputs.Join(own).Records), nil)
 }
 
 // conclude writes the conclusion of a history. end is the error that ended the watch, if any.

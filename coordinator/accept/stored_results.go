@@ -1,14 +1,19 @@
 package accept
 
 import (
+	"io"
 	"slices"
+	"strings"
 
 	"busbw/collectives"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
+	"busbw/reports/render"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
+	"busbw/reports/terminal"
+	"busbw/reports/textfmt"
 )
 
 // WorstMeasured returns the lowest bandwidth of each test among the stored results of an acceptance, named as its report
@@ -36,6 +41,25 @@ func WorstMeasured(results []record.Result) (worst []record.ClusterResult) {
 		add(m)
 	}
 	return worst
+}
+
+// WriteWorst writes the table of an acceptance that has no report, as far as its results show it.
+func WriteWorst(out io.Writer, results []record.Result) error {
+	between := [][]string{{strings.ToUpper(render.BetweenNodes), "WORST"}}
+	inside := [][]string{{strings.ToUpper(render.InsideNodes), "WORST"}}
+	for _, r := range WorstMeasured(results) {
+		row := []string{textfmt.SanitizeText(r.Heading), textfmt.PreciseRate(r.Value) + " " + r.Unit}
+		if r.Network {
+			between = append(between, row)
+		} else {
+			inside = append(inside, row)
+		}
+	}
+	withResults := sliceutil.Filter([][][]string{between, inside}, func(rows [][]string) bool { return len(rows) > 1 })
+	if len(withResults) == 0 {
+		return nil
+	}
+	return terminal.WriteColumns(out, slices.Concat(withResults...))
 }
 
 // bandwidthsOf returns the bandwidth of a device, or of each group of a collective.

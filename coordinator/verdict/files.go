@@ -37,7 +37,7 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	} else {
 		*c = ofRecords(*loaded, v.Limits, &v.Page)
 		addYardsticks(c, loaded.Results, v.Limits)
-		if slices.ContainsFunc(loaded.Records, isOfAcceptance) {
+		if slices.ContainsFunc(loaded.Records, isOfJudgedAcceptance(loaded.Stored)) {
 			c.AddGaps("the nodes of the acceptance, whose verdict is in its report.json")
 		}
 	}
@@ -112,10 +112,8 @@ func (l Limits) wordForFiles(step conclusion.Step) string {
 	return step.Text
 }
 
-// Standalone returns the conclusion of logs with their findings and limits, for a page or a JUnit report. These are read without the
-// exit status and the summary, so a warning too becomes the first line.
-func (v *FileVerdict) Standalone() conclusion.Attachments {
-	a := imports.Attach(v.Conclusion, slices.Concat(v.logged, v.Limits.Findings))
-	a.Calls = v.Page.Calls
-	return a
+// Standalone returns the conclusion of logs for a page or a JUnit report. These are read without the exit status and the summary, so a
+// warning too becomes the first line.
+func (v *FileVerdict) Standalone() *conclusion.Conclusion {
+	return imports.LeadWithWarning(v.Conclusion, slices.Concat(v.logged, v.Limits.Findings))
 }

@@ -24,7 +24,7 @@ type storedFile struct {
 	kind     string
 	records  []record.Result
 	attached conclusion.Attachments
-	ends     imports.Ends
+	text     *imports.Text // of a log
 }
 
 // storedAcceptance returns an acceptance of one node, with a result and a step of its own.
@@ -72,7 +72,9 @@ func ofStoredFiles(p *profile.Profile, files ...storedFile) conclusion.Conclusio
 	for _, f := range files {
 		loaded.Records = slices.Concat(loaded.Records, f.records)
 		loaded.Attachments.Add(f.attached)
-		loaded.Ends.Join(f.ends)
+		if f.text != nil {
+			loaded.Ends.Add(f.text)
+		}
 	}
 	return OfFiles([]string{"files"}, &loaded, p).Conclusion
 }
@@ -222,7 +224,7 @@ func TestAWarningOfAnotherFileGoesBeforeAPassedAcceptance(t *testing.T) {
 		warns bool
 	}{
 		"slow node":     {storedFile{records: []record.Result{slowNode}}, true},
-		"sockets":       {storedFile{records: sockets.Records, ends: sockets.Ends}, true},
+		"sockets":       {storedFile{records: sockets.Records, text: sockets.Files[0].Text}, true},
 		"healthy log":   {storedFile{records: []record.Result{loggedOnA100(2, 16)}}, false},
 		"healthy pairs": {storedFile{records: pairTest("p", func(*record.Result) {})}, false},
 	} {

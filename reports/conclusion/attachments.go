@@ -16,7 +16,7 @@ type Attachments struct {
 	Topologies []record.Topology // one per node
 	Odd        []string          // differences between the topologies of the nodes
 	Diagnoses  []record.Diagnosis
-	Said       *Conclusion // conclusion of the pair tests or of an import; nil if there is none
+	Said       *Conclusion // conclusion of the pair tests; nil if there is none
 	Final      *Conclusion // of the command that shows the report, which has taken all the rest into account; may be nil
 	Pairs      []PairTable // parsed from other programs; measured pairs are in the results
 

@@ -38,7 +38,10 @@ type Ends struct {
 
 // Add adds the runs of a text.
 func (e *Ends) Add(t *Text) {
-	e.Join(t.stored)
+	e.failed, e.bad = e.failed+t.stored.failed, e.bad || t.stored.bad
+	for _, cause := range t.stored.causes {
+		e.addCause(cause)
+	}
 	e.texts++
 	if !t.Own {
 		e.paths = append(e.paths, t.path)
@@ -84,29 +87,6 @@ func (e *Ends) Add(t *Text) {
 	}
 	e.addCause(t.cause())
 	e.bad, e.parts = e.bad || t.Bad(), append(e.parts, t.parts...)
-}
-
-// Join adds the runs of another file.
-func (e *Ends) Join(o Ends) {
-	e.wrongRuns = append(e.wrongRuns, o.wrongRuns...)
-	e.hung += o.hung
-	e.failed += o.failed
-	e.truncated += o.truncated
-	e.partial += o.partial
-	e.unread += o.unread
-	e.texts += o.texts
-	e.broken = append(e.broken, o.broken...)
-	e.irregular = cmp.Or(e.irregular, o.irregular)
-	e.unchecked, e.unfinished = cmp.Or(e.unchecked, o.unchecked), e.unfinished || o.unfinished
-	e.paths = append(e.paths, o.paths...)
-	e.empty = append(e.empty, o.empty...)
-	e.findings, e.unlisted = append(e.findings, o.findings...), append(e.unlisted, o.unlisted...)
-	e.unreadable, e.hasContent = cmp.Or(e.unreadable, o.unreadable), e.hasContent || o.hasContent
-	e.parts = append(e.parts, o.parts...)
-	for _, cause := range o.causes {
-		e.addCause(cause)
-	}
-	e.bad = e.bad || o.bad
 }
 
 // Paths returns the path that NCCL took in each log. It is nil if all texts are results files.
@@ -319,8 +299,8 @@ func (e *Ends) Gaps(results []record.Result) (gaps []string) {
 	return gaps
 }
 
-// Attach returns the findings of an import and its conclusion c, in which a warning too becomes the first line.
-func Attach(c conclusion.Conclusion, findings []record.Finding) conclusion.Attachments {
+// LeadWithWarning returns c with the first warning among the findings as its first line, unless it has failed or is incomplete.
+func LeadWithWarning(c conclusion.Conclusion, findings []record.Finding) *conclusion.Conclusion {
 	i := slices.IndexFunc(findings, func(f record.Finding) bool { return f.Verdict == record.Warn })
 	if c.OK() && i >= 0 {
 		c.Verdict, c.Nodes = record.Warn, "WARN: "+summarize(&findings[i])
@@ -328,7 +308,7 @@ func Attach(c conclusion.Conclusion, findings []record.Finding) conclusion.Attac
 	if _, reason, _ := strings.Cut(c.Nodes, ": "); c.Behind == reason {
 		c.Behind = ""
 	}
-	return conclusion.Attachments{Said: &c, Final: &c, Findings: findings}
+	return &c
 }
 
 func tests(n int) string { return textfmt.Count(n, "test") }

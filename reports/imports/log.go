@@ -163,7 +163,7 @@ func (l *logReader) finish() {
 	switch {
 	case l.LineNo == 0:
 		l.Warn(0, "it is empty")
-	case len(l.Runs) > 0 || len(l.Findings) > 0 || !l.calls.IsEmpty():
+	case len(l.Runs) > 0 || len(l.Findings) > 0 || !l.calls.IsEmpty() || l.calls.HasMessages:
 	case l.unknownTable.HasRows:
 		l.Warn(l.unknownTable.Line,
 			"a table with the columns %.200s is not recognized: expected columns named size (in bytes), time (in µs) and busbw (in GB/s)",

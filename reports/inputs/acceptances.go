@@ -1,12 +1,9 @@
 package inputs
 
 import (
-	"errors"
-	"io/fs"
-	"os"
+	"cmp"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
@@ -28,17 +25,11 @@ func AcceptanceBeside(path string, records []record.Result) ([]conclusion.Accept
 // FindAcceptance returns the label and the directory of the acceptance that an argument of a comparison names: by its
 // directory, its report or its results, with an optional "label=" before it. ok is false for any other argument.
 func FindAcceptance(arg string) (label, dir string, ok bool) {
-	label, dir, labelled := strings.Cut(arg, "=")
-	if _, err := os.Stat(arg); !labelled || label == "" || !errors.Is(err, fs.ErrNotExist) {
-		label, dir = "", arg
-	}
+	label, dir = cutLabel(arg)
 	if name := filepath.Base(dir); name == store.AcceptanceReport || name == store.AcceptanceResults {
 		dir = filepath.Dir(dir)
 	}
-	if label == "" {
-		label = defaultLabel(dir)
-	}
-	return label, dir, exists(filepath.Join(dir, store.AcceptanceReport))
+	return cmp.Or(label, defaultLabel(dir)), dir, exists(filepath.Join(dir, store.AcceptanceReport))
 }
 
 // NetworkFiles returns the results of the network of each rack acceptance that the arguments name. ReadVariant leaves them out.

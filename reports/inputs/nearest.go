@@ -184,6 +184,11 @@ func (s *search) readLogs(paths []string) error {
 			return err
 		}
 	}
+	if len(s.set.Files) > first { // the logs of healthy nodes and jobs show what differs in the others
+		isOfNCCL := func(f File) bool { return f.err == nil && f.Text.IsOfNCCL && !IsDocument(f.Path) }
+		s.set.Files = append(s.set.Files, sliceutil.Filter(s.strays, isOfNCCL)...)
+		s.strays = slices.DeleteFunc(s.strays, isOfNCCL)
+	}
 	if s.set.TooLarge == nil { // otherwise they have been stored
 		s.set.Files = append(s.set.Files[:first], s.withoutExtracts(s.set.Files[first:])...)
 	}

@@ -22,11 +22,8 @@ var ErrRunNumber = errors.New("expected the number of a run in the file after #,
 
 // ReadVariant reads one argument of a comparison: FILE, FILE#N, DIR or "-", with an optional "label=" before it.
 func ReadVariant(arg string) (s compare.Side, warnings []string, err error) {
-	label, path, labelled := strings.Cut(arg, "=")
-	if _, err := os.Stat(arg); !labelled || label == "" || !errors.Is(err, fs.ErrNotExist) {
-		label, path = defaultLabel(arg), arg
-	}
-	s.Label = label
+	label, path := cutLabel(arg)
+	s.Label = cmp.Or(label, defaultLabel(path))
 	s.Results, warnings, err = readPath(path)
 	if err == nil && len(s.Results) == 0 {
 		err = fmt.Errorf("%s: %w", path, ErrNoResults)
@@ -34,15 +31,21 @@ func ReadVariant(arg string) (s compare.Side, warnings []string, err error) {
 	return s, warnings, err
 }
 
+// cutLabel splits "label=PATH". The label is "" if arg exists or does not have that form.
+func cutLabel(arg string) (label, path string) {
+	label, path, labelled := strings.Cut(arg, "=")
+	if _, err := os.Stat(arg); !labelled || label == "" || !errors.Is(err, fs.ErrNotExist) {
+		return "", arg
+	}
+	return label, path
+}
+
 // defaultLabel returns the base name of a path without the extensions of results files.
 func defaultLabel(path string) string {
 	if path == "-" {
 		return "stdin"
 	}
-	label := filepath.Base(path)
-	if abs, err := filepath.Abs(path); err == nil && (label == "." || label == "..") {
-		label = filepath.Base(abs)
-	}
+	label := filepath.Base(absolute(path))
 	for _, suffix := range []string{".zst", ".jsonl", ".json"} {
 		label = strings.TrimSuffix(label, suffix)
 	}
@@ -75,14 +78,14 @@ func readPath(path string) (results []record.Result, warnings []string, err erro
 // cutRunNumber splits FILE#N. It returns path and 0 if path exists or does not have that form.
 func cutRunNumber(path string) (file string, n int, err error) {
 	at := strings.LastIndexByte(path, '#')
-	if _, err := os.Stat(path); err == nil || at < 0 {
+	if at < 0 || exists(path) {
 		return path, 0, nil
 	}
 	file = path[:at]
 	if n, err := strconv.Atoi(path[at+1:]); err == nil && n > 0 {
 		return file, n, nil
 	}
-	if _, err := os.Stat(file); err == nil || file == "-" {
+	if file == "-" || exists(file) {
 		return "", 0, fmt.Errorf("%s: %w", path, ErrRunNumber)
 	}
 	return path, 0, nil
@@ -106,11 +109,9 @@ func nthRun(all []record.Result, n int) (results []record.Result) {
 func ReadBaseline(dir string, args []string) (s compare.Side, history compare.History, warnings []string, err error) {
 	var o Options
 	for _, arg := range args {
-		_, afterLabel, _ := strings.Cut(arg, "=")
-		for _, path := range []string{arg, afterLabel} {
-			if info, err := os.Stat(path); err == nil {
-				o.Skip = append(o.Skip, info)
-			}
+		_, path := cutLabel(arg)
+		if info, err := os.Stat(path); err == nil {
+			o.Skip = append(o.Skip, info)
 		}
 	}
 	set, err := Read([]string{dir}, o)

@@ -29,17 +29,7 @@ type Collector struct {
 	notes    []string
 	failures map[string]string // by file: the error in a log without results
 	unknown  []string          // the files without pairs
-	start    []byte            // of the first file, in case none has pairs
 }
-
-// NoPairsError means that no file holds pair measurements.
-type NoPairsError struct {
-	Start []byte // the beginning of the first text, by which a caller may recognize another format
-	err   error
-}
-
-func (e *NoPairsError) Error() string { return e.err.Error() }
-func (e *NoPairsError) Unwrap() error { return e.err }
 
 // LacksPairs reports whether err only says that a text has no pairs.
 func LacksPairs(err error) bool {
@@ -53,7 +43,7 @@ func Files(name string, files []textio.Source) (*Input, error) {
 	for _, file := range files {
 		switch err := g.read(file, g.readAny); {
 		case LacksPairs(err) && len(files) == 1:
-			return nil, fmt.Errorf("%s: %w", name, &NoPairsError{Start: g.start, err: err})
+			return nil, fmt.Errorf("%s: %w", name, err)
 		case LacksPairs(err):
 			g.Skip(file.Path)
 		case err != nil:
@@ -124,9 +114,6 @@ func (g *Collector) assignTables(name string, from int) {
 // Input returns the tables of all files. Call it once. An error begins with name.
 func (g *Collector) Input(name string) (*Input, error) {
 	unknown, err := g.addPerftestTables(g.unknown)
-	if errors.Is(err, ErrNoPerfPairs) {
-		err = &NoPairsError{Start: g.start, err: err}
-	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
@@ -141,14 +128,11 @@ func (g *Collector) Input(name string) (*Input, error) {
 			}
 			return false
 		})
-	}
-	if len(g.results) > 0 { // look for two-node runs
 		runs := FromRuns(g.results, g.cuts...)
 		g.tables, g.notes = append(runs.Tables, g.tables...), append(g.notes, runs.Notes...)
 	}
 	if len(g.tables) == 0 {
-		err := fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests", name, pairs.ErrNoPairs)
-		return nil, &NoPairsError{Start: g.start, err: err}
+		return nil, fmt.Errorf("%s: %w, and there is no two-node log of nccl-tests", name, pairs.ErrNoPairs)
 	}
 	return &Input{Tables: g.tables, Records: g.records, Files: g.fileOf, Notes: g.notes, Skipped: unknown}, nil
 }
@@ -182,9 +166,6 @@ func (g *Collector) read(file textio.Source, parse func(name string, text *texti
 		return fmt.Errorf("%s: %w", file.Path, err)
 	}
 	defer text.Close()
-	if g.start == nil {
-		g.start = bytes.Clone(text.Peek(headBytes))
-	}
 	defer g.assignTables(file.Path, len(g.tables))
 	err = parse(file.Path, text)
 	g.notes = append(g.notes, text.TakeWarnings()...)
@@ -243,11 +224,7 @@ func (g *Collector) readPerftest(name string, in io.Reader) error {
 	if err != nil {
 		return err
 	}
-	var rs []record.Result
-	read, err := imports.Read(bytes.NewReader(text), name, func(r record.Result) error {
-		rs = append(rs, r)
-		return g.perf.held.Add(&r)
-	})
+	rs, read, err := importLog(name, bytes.NewReader(text), &g.perf.held)
 	if err != nil || len(rs) == 0 {
 		return g.readTables(bytes.NewReader(text))
 	}
@@ -324,16 +301,20 @@ func truncatedRuns(worlds []imports.Run) (cuts []TruncatedRun) {
 
 // readLog parses results of busbw or a log of nccl-tests.
 func (g *Collector) readLog(name string, text io.Reader) error {
-	var records []record.Result
-	held := store.MemoryBudget{}
-	read, err := imports.Read(text, name, func(r record.Result) error {
-		records = append(records, r)
-		return held.Add(&r)
-	})
+	records, read, err := importLog(name, text, new(store.MemoryBudget))
 	if err != nil {
 		return err
 	}
 	return g.addLog(name, records, read)
+}
+
+// importLog parses a text, and counts its records against held.
+func importLog(name string, in io.Reader, held *store.MemoryBudget) (records []record.Result, text *imports.Text, err error) {
+	text, err = imports.Read(in, name, func(r record.Result) error {
+		records = append(records, r)
+		return held.Add(&r)
+	})
+	return records, text, err
 }
 
 func (g *Collector) addLog(name string, records []record.Result, read *imports.Text) error {
