@@ -33,7 +33,8 @@ func (t *Text) check(file string, checker Checker) {
 }
 
 // addChecks adds the problems that busbw check --from finds in the same text, unless t has them. They become warnings, because
-// only the benchmark decides the exit status. It adds only a few, failures first, and returns how many it has left out.
+// only the benchmark decides the exit status, unless t has nothing but calls. It adds only a few, failures first, and returns how many it
+// has left out.
 func (t *Text) addChecks(found []record.Finding) (more int) {
 	const maxAdded = 8
 	t.ruleOutMemlock(found)
@@ -47,7 +48,10 @@ func (t *Text) addChecks(found []record.Finding) (more int) {
 	seen := map[key]bool{}
 	var added []record.Finding
 	for _, f := range slices.Concat(with(record.Fail), with(record.Warn)) {
-		f.Verdict, f.Subject, f.Node, f.Evidence = record.Warn, strings.TrimPrefix(f.Node+": "+f.Subject, ": "), "", nil
+		if t.Workload == nil || len(t.Findings) > 0 {
+			f.Verdict = record.Warn
+		}
+		f.Subject, f.Node, f.Evidence = strings.TrimPrefix(f.Node+": "+f.Subject, ": "), "", nil
 		if len(added) < maxAdded && !seen[key{f.Subject, f.Got}] {
 			added = append(added, f)
 		}

@@ -20,6 +20,8 @@ const (
 	maxName          = 80      // bytes of a process, a pointer or an operation
 )
 
+const afterDevice = "] NCCL " + levelInfo
+
 // Calls counts the calls in the lines of NCCL_DEBUG_SUBSYS=COLL. The zero value is ready to use.
 //
 // It counts lines. Their opCount is no sequence number: the calls of a group share it, and it stays 0 without a proxy.
@@ -42,9 +44,8 @@ type shape struct {
 
 // Parse reads a line with any prefix. It may have several messages, if processes wrote at once.
 func (c *Calls) Parse(line []byte) {
-	const level = "] NCCL " + levelInfo
 	for {
-		head, message, ok := bytes.Cut(line, []byte(level))
+		head, message, ok := bytes.Cut(line, []byte(afterDevice))
 		if !ok {
 			return
 		}
@@ -177,6 +178,25 @@ func (c *Calls) Doubts() (all []string) {
 		all = append(all, "Ray has merged similar lines, so most calls are missing; log with NCCL_DEBUG_FILE, or set RAY_DEDUP_LOGS=0")
 	}
 	return all
+}
+
+// isCall reports whether a message is a call with nothing else in it. Most lines of a large log are, and they show no fault.
+func isCall(message []byte) bool {
+	const maxTail = 90 // bytes from "[nranks=" on, with the further fields of RCCL
+	m := fields{rest: message}
+	m.word()
+	tail := message[max(0, bytes.IndexByte(message, '[')):]
+	return m.skip("opCount ") && bytes.HasPrefix(tail, []byte("[nranks=")) && len(tail) <= maxTail
+}
+
+// Caller returns "host:pid:tid [device]" of a line that is a call, and nil for any other.
+func Caller(line []byte) []byte {
+	head, message, ok := bytes.Cut(line, []byte(afterDevice))
+	if !ok || !isCall(message) {
+		return nil
+	}
+	end := max(0, bytes.LastIndexByte(head, ' '))
+	return line[bytes.LastIndexByte(head[:end], ' ')+1 : len(head)+1]
 }
 
 // fields reads the words of a message in order. After a key that is missing, all values are empty.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/findingid"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/worker/capture/logs"
@@ -18,13 +19,37 @@ const MaxBenchmarkBytes = 4 << 20
 type BenchmarkLog struct {
 	text    bytes.Buffer
 	tooLong bool
+
+	lineStart int             // of the last line in text, which is not whole yet
+	callers   map[string]bool // the threads that have called NCCL since the last other line
 }
 
 func (b *BenchmarkLog) Write(p []byte) (int, error) {
-	if b.tooLong = b.tooLong || b.text.Len()+len(p) > MaxBenchmarkBytes; b.tooLong {
-		return len(p), nil
+	for piece := range bytes.Lines(p) {
+		if b.tooLong = b.tooLong || b.text.Len()+len(piece) > MaxBenchmarkBytes; b.tooLong {
+			break
+		}
+		b.text.Write(piece)
+		if piece[len(piece)-1] == '\n' {
+			b.endLine()
+		}
 	}
-	return b.text.Write(p)
+	return len(p), nil
+}
+
+// endLine drops a call of NCCL that only repeats that its thread runs. Such lines are nearly all of a job's log.
+func (b *BenchmarkLog) endLine() {
+	switch caller := nccllog.Caller(b.text.Bytes()[b.lineStart:]); {
+	case caller == nil:
+		b.callers = nil
+	case b.callers[string(caller)]:
+		b.text.Truncate(b.lineStart)
+	case b.callers == nil:
+		b.callers = map[string]bool{string(caller): true}
+	default:
+		b.callers[string(caller)] = true
+	}
+	b.lineStart = b.text.Len()
 }
 
 // ExceededLimit returns MaxBenchmarkBytes if the text is longer, and otherwise 0.

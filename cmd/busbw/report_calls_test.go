@@ -1,0 +1,107 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/reports/inputs"
+	"busbw/reports/render"
+	"busbw/reports/workload"
+	"busbw/worker/capture"
+)
+
+const exampleJob = "../../docs/examples/job"
+
+func exampleText(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return string(text)
+}
+
+// reportOfLogs writes each log to a file of a directory, and reports on that.
+func reportOfLogs(t *testing.T, format string, logs ...string) (dir, out, errs string, status int) {
+	t.Helper()
+	dir = t.TempDir()
+	for i, log := range logs {
+		must(t, os.WriteFile(filepath.Join(dir, strings.Repeat("n", i+1)+".log"), []byte(log), 0o600))
+	}
+	var stdout, stderr strings.Builder
+	status = statusOf(renderFiles(&stdout, &stderr, []string{dir}, format, false))
+	return dir, stdout.String(), stderr.String(), status
+}
+
+func TestReportShowsCallsInEachFormat(t *testing.T) {
+	log := exampleText(t, exampleJob+"/nccl.gpu000.4100.log")
+	exact := map[string]string{
+		"json":  `{"op":"all_reduce","dtype":"bfloat16","bytes":33554432,"ranks":8,"nodes":1,"calls":24,"share":0.571`,
+		"csv":   "op,dtype,bytes,ranks,nodes,calls,share,min_bytes all_reduce,bfloat16,33554432,8,1,24,0.571",
+		"sheet": "all_reduce,bfloat16,33554432,8,1,24,0.571",
+		"prom":  `busbw_logged_calls{op="all_reduce",dtype="bfloat16",bytes="33554432",ranks="8",nodes="1"} 24`,
+		"md":    "| all_reduce | bfloat16 | 32 MiB | 8 | 1 | 24 | 57 % |",
+		"html":  "<td>32 MiB</td><td>8</td><td>1</td><td>24</td><td>57 %</td>",
+		"junit": "32 MiB&#x9;8&#x9;1&#x9;24&#x9;57 %",
+	}
+	for _, format := range render.Formats() {
+		want, ok := exact[format]
+		if !ok {
+			want = "all_reduce bfloat16 32 MiB 8 1 24 57 % reduce_scatter float 128 MiB 2 2 3 29 %"
+		}
+		_, out, errs, status := reportOfLogs(t, format, log, strings.ReplaceAll(log, "gpu000", "gpu001"))
+		if status != exitOK || errs != "" || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+			t.Errorf("%s: exit %d, expected %q in\n%s%s", format, status, want, out, errs)
+		}
+	}
+}
+
+func TestCallsHideNoFault(t *testing.T) {
+	log := exampleText(t, exampleJob+"/nccl.gpu000.4100.log")
+	call := log[strings.LastIndex(log, "gpu000"):]
+	long := log + strings.Repeat(call, capture.MaxBenchmarkBytes/len(call))
+	for fault, text := range map[string]string{
+		"two ranks use one GPU": log + "gpu000:4100:4100 [0] init.cc:720 NCCL WARN Duplicate GPU detected : rank 0 and rank 1 both on CUDA " +
+			"device 1000\nncclInvalidUsage: This usually reflects invalid usage of NCCL library.\n",
+		"Xid 79": long + "[123.4] NVRM: Xid (PCI:0000:3b:00): 79, pid=1, GPU has fallen off the bus.\n",
+	} {
+		_, out, _, status := reportOfLogs(t, "table", text)
+		if status != exitFound || !strings.Contains(out, fault) || !strings.Contains(out, "reduce_scatter") {
+			t.Errorf("exit %d, expected the calls and %q in\n%s", status, fault, out)
+		}
+	}
+}
+
+func TestLogsWithoutAJobsCalls(t *testing.T) {
+	log, test := exampleText(t, exampleJob+"/nccl.gpu000.4100.log"), exampleText(t, "../../docs/examples/all_reduce.log")
+	_, plain, _, _ := reportOfLogs(t, "prom", test)
+	measured, out, errs, status := reportOfLogs(t, "prom", log+test)
+	if status != exitOK || out != plain || strings.Contains(errs, "calls") {
+		t.Errorf("a test with calls: exit %d\n%s%s", status, out, errs)
+	}
+	silent, _, errs, status := reportOfLogs(t, "table", log[:strings.Index(log, "Broadcast")])
+	if status != exitFail || !strings.Contains(errs, workload.Variables) {
+		t.Errorf("a log without calls: exit %d\n%s", status, errs)
+	}
+	for _, dir := range []string{measured, silent, t.TempDir()} {
+		if _, _, err := inputs.ReadWorkload([]string{dir}); !errors.Is(err, workload.ErrNoCalls) {
+			t.Errorf("%s: %v", dir, err)
+		}
+	}
+}
+
+// The files of one process add up, as after a rotation.
+func TestWorkloadOfSeveralFiles(t *testing.T) {
+	log := exampleText(t, exampleJob+"/nccl.gpu000.4100.log")
+	dir, _, _, _ := reportOfLogs(t, "csv", log, log, strings.ReplaceAll(log, ":4100:", ":4101:"))
+	want, _, err := inputs.ReadWorkload([]string{exampleJob})
+	must(t, err)
+	for i := range want {
+		want[i].Calls *= 2
+	}
+	if got, _, err := inputs.ReadWorkload([]string{dir}); err != nil || len(got) != 5 || !slices.Equal(got, want) {
+		t.Errorf("%+v (%v), expected %+v", got, err, want)
+	}
+}
