@@ -59,14 +59,20 @@ type flagDefault struct {
 // defaults returns what --as changes. The sizes and the timing are those of nccl-tests 2.19 (src/common.cu). Its other
 // defaults are busbw's too.
 func (p *program) defaults() []flagDefault {
-	return []flagDefault{
-		{flag: "engine", value: record.NCCLEngine},
+	return append(queuedOnNCCL(), []flagDefault{
 		{flag: "op", value: p.op.String()},
 		{flag: "scope", value: record.GlobalScope},
 		{flag: "inplace", value: "both"},
 		{flag: "minbytes", value: "32M"},
 		{flag: "maxbytes", value: "32M"},
 		{flag: "stepfactor", value: "1"},
+	}...)
+}
+
+// queuedOnNCCL returns the engine and the timing of --as and --workload.
+func queuedOnNCCL() []flagDefault {
+	return []flagDefault{
+		{flag: "engine", value: record.NCCLEngine},
 		{flag: "iters", value: strconv.Itoa(render.NCCLTestsIterations), unless: "time"},
 		{flag: "warmup_iters", value: "1"},
 		{flag: "blocking", value: "0"},
@@ -74,17 +80,30 @@ func (p *program) defaults() []flagDefault {
 	}
 }
 
-// applyAs applies the defaults of --as. It does not mark their flags as given, so stored and printed commands have only --as.
-func (f *caseFlags) applyAs(fl *pflag.FlagSet) error {
-	if !f.as.isSet() {
-		return nil
+// impliedDefaults returns the defaults that --workload or --as sets.
+func (f *caseFlags) impliedDefaults() []flagDefault {
+	switch {
+	case f.workload != "":
+		return queuedOnNCCL()
+	case f.as.isSet():
+		return f.as.defaults()
 	}
-	for _, d := range f.as.defaults() {
+	return nil
+}
+
+// applyAs applies impliedDefaults. It does not mark their flags as given, so stored and printed commands have only --as or --workload.
+func (f *caseFlags) applyAs(fl *pflag.FlagSet) error {
+	for _, d := range f.impliedDefaults() {
 		if fl.Changed(d.flag) || fl.Changed(d.unless) {
 			continue
 		}
 		if err := fl.Lookup(d.flag).Value.Set(d.value); err != nil {
-			return fmt.Errorf("--as %s: --%s: %w", f.as.name, d.flag, err)
+			return fmt.Errorf("--%s: %w", d.flag, err)
+		}
+	}
+	if f.workload != "" {
+		if err := f.checkWorkloadFlags(fl); err != nil {
+			return usageError{err}
 		}
 	}
 	return f.checkAsSizes(fl)
@@ -92,13 +111,14 @@ func (f *caseFlags) applyAs(fl *pflag.FlagSet) error {
 
 // checkAsSizes refuses a -b or -e that lies beyond the default of the other, as nccl-tests does.
 func (f *caseFlags) checkAsSizes(fl *pflag.FlagSet) error {
-	if f.sizes != nil || f.minBytes <= f.maxBytes || fl.Changed("minbytes") && fl.Changed("maxbytes") {
+	if !f.as.isSet() || f.sizes != nil || f.minBytes <= f.maxBytes || fl.Changed("minbytes") && fl.Changed("maxbytes") {
 		return nil
 	}
 	return usageError{fmt.Errorf("-b %s is more than -e %s, which %s refuses too: give both, or --sizes", &f.minBytes, &f.maxBytes, f.as.name)}
 }
 
-// isChosen reports whether the user has chosen the value of a flag, directly or through --as.
+// isChosen reports whether the user has chosen the value of a flag, directly or through --as or --workload.
 func (f *caseFlags) isChosen(fl *pflag.FlagSet, name string) bool {
-	return fl.Changed(name) || f.as.isSet() && slices.ContainsFunc(f.as.defaults(), func(d flagDefault) bool { return d.flag == name })
+	isLogged := f.workload != "" && slices.Contains(replacedByWorkload(), name)
+	return fl.Changed(name) || isLogged || slices.ContainsFunc(f.impliedDefaults(), func(d flagDefault) bool { return d.flag == name })
 }

@@ -21,6 +21,7 @@ import (
 type caseFlags struct {
 	sizeFlags
 	ncclTestsFlags
+	workloadFlags
 	as                        program
 	emptyRows                 bool // see bench.Request.EmptyRows
 	inPlace, split            string
@@ -34,6 +35,8 @@ type caseFlags struct {
 
 // addCaseFlags registers the flags. Those whose default differs between commands take it from f.
 func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
+	fl.StringVar(&f.workload, "workload", "", "measure the collectives in a job's NCCL logs, a `file` or directory: "+
+		"their operations, sizes, types and groups, on NCCL")
 	f.addAsFlag(fl)
 	f.addNCCLTestsFlags(fl)
 	fl.StringSliceVar(&f.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
@@ -113,6 +116,9 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 	}
 	if err := f.applyNCCLTests(fl, r); err != nil {
 		return nil, err
+	}
+	if f.workloadTests != nil {
+		r.SetWorkload(f.workloadTests)
 	}
 	return r, r.Valid()
 }

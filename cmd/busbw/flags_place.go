@@ -67,6 +67,7 @@ func (f *placeFlags) checkPlacement(req *bench.Request) error {
 	nodes, ranks, err := parseLocal(f.local)
 	switch {
 	case err != nil:
+	case req != nil && req.Workload != nil: // its groups are checked once this machine's GPUs have decided the ranks
 	case req != nil:
 		_, _, err = req.Cases(slices.Repeat([]launch.Node{{Ranks: ranks}}, nodes))
 	case nodes < 2 && !f.allowOne:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -52,6 +53,7 @@ func (f *runFlags) newCommand() *cobra.Command {
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
   busbw run --ssh 'gpu-[01-16]' --as alltoall_perf --nodes 1,2,4,8,16 -b 1M -e 4G -f 4
+  busbw run --ssh 'gpu-[01-16]' --workload logs          # where do a job's collectives take time?
   busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h`,
 		Args: noArgs,
 		RunE: f.run,
@@ -97,6 +99,9 @@ the run's header shows which, and why. On this machine, the nodes are processes 
 --as PROGRAM gives the defaults, the timing and the table of a program of nccl-tests, whose name is
 an operation followed by _perf. Without it, busbw waits after each collective, and shows medians.
 
+--workload measures the collectives in a job's NCCL logs, timed as with --as, and names those that
+take most of the time. busbw sweep --help says how to get the logs.
+
 With --profile, busbw runs the tests for which the profile has limits, unless your flags already
 select such a test. The flags that you give are kept.
 
@@ -120,6 +125,12 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	}
 	if err := f.applyOutputFlags(fl); err != nil {
 		return usageError{err}
+	}
+	if f.workload != "" && (len(f.Counts) > 1 || f.profile.name != "" || f.format == fmtutil.NCCLFormat || f.jsonFile != "") {
+		return usageError{errors.New("--workload measures one job on its own nodes: omit --profile, -J, --format nccl and a list of --nodes")}
+	}
+	if err := cmp.Or(f.readWorkload(errs), f.dropJobLogging(errs)); err != nil {
+		return err
 	}
 	if f.Request, err = f.request(fl); err != nil {
 		return usageError{err}

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
+	"busbw/reports/workload"
 )
 
 // sweepFlags are the flags of busbw sweep.
@@ -45,6 +46,10 @@ func (f *sweepFlags) newCommand() *cobra.Command {
 		Long: `Launch each variant of the NCCL settings several times. Report which is faster at which sizes, what
 to set in a job, and which of its groups that affects. Sweep the job's own nodes, groups and sizes.
 
+--workload takes those from the job's logs, and ranks the variants by calls × time. To get the logs,
+create the directory logs, and run some tens of steps without CUDA graphs, with:
+  ` + workload.Variables + `
+
 The baseline (no setting changed) runs first, to measure the noise between launches (A/A). Then all
 variants run in blocks, in a random order and its reverse, so that drift favours none. A variant is
 called faster if the difference is significant after correcting for all tests, and exceeds both
@@ -69,7 +74,8 @@ A --matrix file is YAML (see docs/reference/sweep.md):
 
 Exit status: 0 success, 1 error, 2 usage error, 3 a variant is disqualified, or the baseline always
 fails and a variant cures that.`,
-		Example: `  busbw sweep --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree,NVLSTree
+		Example: `  busbw sweep --ssh 'gpu-[01-16]' --workload logs --env NCCL_PROTO=LL,LL128
+  busbw sweep --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree,NVLSTree
   busbw sweep --as all_reduce_perf -b 8 -e 1M -f 2 --env NCCL_PROTO=LL,LL128  # queued, as in a job
   busbw sweep -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
   busbw sweep -g 8 --library /opt/nccl-2.30/lib    # against the installed NCCL
@@ -131,6 +137,14 @@ func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
 	if err := f.resolveNCCLTests(cmd.Flags(), cmd.ErrOrStderr()); err != nil {
 		return err
 	}
+	if !f.Resume || slices.Contains(given, "--workload") {
+		if err := f.readWorkload(cmd.ErrOrStderr()); err != nil {
+			return err
+		}
+	}
+	if err := f.dropJobLogging(cmd.ErrOrStderr()); err != nil {
+		return err
+	}
 	margin, err := percent(f.margin)
 	if err != nil {
 		return usageError{fmt.Errorf("--margin %q: %w", f.margin, err)}
@@ -175,7 +189,7 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 		return usageError{fmt.Errorf("%s: %w", f.resume, err)}
 	}
 	kept.RestoreSecrets(settings.NCCLEnviron())
-	f.Manifest, f.Dir, f.Resume = *kept, f.resume, true
+	f.Manifest, f.Dir, f.Resume, f.workloadTests = *kept, f.resume, true, kept.Workload
 	f.Manifest.Engine = cmp.Or(kept.Engine, record.NativeEngine)
 	return nil
 }

@@ -50,7 +50,7 @@ func (f *sweepFlags) checkSameTests(given []string) error {
 func (f *sweepFlags) storedRequests() ([]*bench.Request, error) {
 	stored := &sweepFlags{caseFlags: newCaseFlags()}
 	fl, tests := stored.newCommand().Flags(), testFlagSet()
-	stored.placeFlags, stored.Manifest = f.placeFlags, f.Manifest
+	stored.placeFlags, stored.Manifest, stored.workloadTests = f.placeFlags, f.Manifest, f.Manifest.Workload
 	stored.Manifest.Flags = maps.Clone(f.Manifest.Flags)
 	maps.DeleteFunc(stored.Manifest.Flags, func(name string, _ []string) bool { return tests.Lookup(name) == nil })
 	if err := restoreFlags(&stored.Manifest, fl); err != nil {

@@ -68,6 +68,7 @@ func (f *sweepFlags) replanner(fl *pflag.FlagSet, matrices ...*settings.Matrix) 
 		matrix.NodesSet = nodesSet
 		planned := *f // the defaults of one engine must not reach the other
 		planned.Manifest.Engine, planned.Manifest.Flags, planned.Manifest.Version = engine, storedFlags(fl), version
+		planned.Manifest.Workload = f.workloadTests
 		if engine == record.NCCLEngine && !fl.Changed("sizes") && !fl.Changed("stepbytes") {
 			planned.useNCCLSizes(fl)
 		}

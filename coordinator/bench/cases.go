@@ -31,7 +31,7 @@ type Case struct {
 	inPlace      bool
 	groups       [][]int
 	customGroups bool          // groups is explicit rather than derived from the scope
-	split        *record.Split // set if the groups are those of Request.Split
+	split        *record.Split // set if the groups are those of Request.Split, or of a workload and no scope
 	unlike       bool          // with split: params describes only the first group
 	offRail      string        // with split: a group that no algorithm keeps on its rails, or ""
 	smaller      [][]int       // with split: for each smaller size of a group, the nodes of the ranks of the first such group
@@ -41,6 +41,7 @@ type Case struct {
 	turn         int           // in pair tests: of the rails that share a port; see Bench.inTurns
 
 	pairPorts *record.PairPorts // in pair tests
+	logged    *record.Logged    // in a workload
 
 	params collectives.Params
 	pieces int
@@ -71,6 +72,9 @@ const MaxCases = 1 << 18
 // Cases expands the request into the cases for these nodes, in the order in which they run. The notes explain what
 // is skipped. It returns an error if nothing can run as requested.
 func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err error) {
+	if r.Workload != nil {
+		return r.workloadCases(nodes)
+	}
 	var native [][]Case // one list for each call of casesOf
 	total := 0
 	for _, scope := range r.Scopes {
@@ -119,7 +123,7 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 		cases = append(cases, r.forEngines(cs)...)
 	}
 	if r.NoFP8 != "" {
-		cases = slices.DeleteFunc(cases, func(c Case) bool { return c.nccl && (c.dtype == reduce.F8E4M3 || c.dtype == reduce.F8E5M2) })
+		cases = slices.DeleteFunc(cases, func(c Case) bool { return c.nccl && isFP8(c.dtype) })
 		notes = append(notes, "-d all leaves out f8e4m3 and f8e5m2 on NCCL, as nccl-tests does; "+r.NoFP8)
 	}
 	if len(cases) == 0 {
@@ -294,6 +298,9 @@ const blockAlignment = 16
 
 // countFor returns the elements of the case in a group of so many ranks. nccl-tests leaves nothing of a block below blockAlignment.
 func (c Case) countFor(ranks int) int64 {
+	if c.logged != nil { // a job's size is not rounded, or its tuner rule would miss it
+		return c.bytes / int64(c.dtype.Size())
+	}
 	if c.mayBeEmpty && c.op.Blocked() && c.bytes/int64(ranks) < blockAlignment {
 		return 0
 	}
@@ -452,7 +459,7 @@ func (r *Request) PairCase(nodes []launch.Node, pairs []record.Pair, d Direction
 	return c, nil
 }
 
-// CountSeries returns the number of distinct cases when sizes are ignored: the combinations of scope, operation,
+// CountSeries returns the number of distinct cases when sizes are ignored: the combinations of groups, operation,
 // type, reduction, root, requested algorithm and in-place.
 func CountSeries(cases []Case) int {
 	seen := map[string]bool{}
@@ -461,7 +468,7 @@ func CountSeries(cases []Case) int {
 		if c.auto {
 			algo = record.AutoAlgorithm
 		}
-		seen[fmt.Sprint(c.scope, c.op, algo, c.inPlace, c.dtype, c.redop, c.params.Root)] = true
+		seen[fmt.Sprint(c.scope, c.params.Nodes, c.op, algo, c.inPlace, c.dtype, c.redop, c.params.Root)] = true
 	}
 	return len(seen)
 }

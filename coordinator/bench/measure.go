@@ -259,7 +259,7 @@ func (b *Bench) NewResult(c Case) record.Result {
 		Groups: len(c.groups), Pairs: c.pairs, Bytes: c.count * int64(c.dtype.Size()), Count: c.count, InPlace: c.inPlace,
 		Mode: b.req.Mode, Aggregate: b.req.Aggregate, Config: b.config(), Source: b.Source,
 		GraphLaunches: b.req.GraphLaunches, Unalign: b.req.Unalign, NullStream: b.req.NullStream, Average: b.req.Average, Split: c.split,
-		EmptyRows: b.req.EmptyRows,
+		EmptyRows: b.req.EmptyRows, Logged: c.logged,
 	}
 	if res.Bytes != c.bytes {
 		res.Asked = c.bytes

@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
+	"busbw/reports/workload"
 )
 
 // Request describes what to measure.
@@ -31,10 +32,12 @@ type Request struct {
 	Redop              reduce.Op
 	Root               int
 	AllDtypes          bool             // measure every type instead of Dtype
-	NoFP8              string           // with AllDtypes: why the 8-bit floats are left out on NCCL; "": they are measured
+	NoFP8              string           // with MayOmitFP8: why the 8-bit floats are left out on NCCL; "": they are measured
 	AllRedops          bool             // measure every reduction instead of Redop
 	AllRoots           bool             // measure every root instead of Root
 	Split              record.SplitRule // cuts scope global into groups
+	Workload           []workload.Test  // if set, these are measured instead of Ops, Scopes, Sizes and Dtype; see SetWorkload
+	Room               int64            // with Workload: the bytes that a rank's buffers may take; 0: unknown
 	InPlace            []bool           // false: out of place
 	Iterations         int              // timed iterations per size; 0: as many as fit Time
 	Time               time.Duration

@@ -36,7 +36,7 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 	if !slices.Equal(first.Hosts, hosts) {
 		return fmt.Errorf("it was measured on %s, and this cluster is %s", strings.Join(first.Hosts, ", "), strings.Join(hosts, ", "))
 	}
-	if had, have := first.TotalRanks(), launch.Ranks(nodes); had != have {
+	if had, have := first.LaunchedRanks(), launch.Ranks(nodes); had != have {
 		return fmt.Errorf("it was measured with %d ranks, and this cluster has %d", had, have)
 	}
 	r.AdoptRelease(kept)

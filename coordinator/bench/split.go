@@ -32,12 +32,7 @@ func (r *Request) groupingOf(scope string, nodes []launch.Node) (grouping, error
 	if groups = r.Split.Groups(launch.Ranks(nodes)); len(groups) < 2 {
 		return whole, nil
 	}
-	var places []place // by global rank
-	for node, n := range nodes {
-		for local := range n.Ranks {
-			places = append(places, place{node, local})
-		}
-	}
+	places := placesOf(nodes)
 	g := grouping{scope: scope, groups: groups, split: &record.Split{Rule: r.Split.String()}}
 	first := ranksPerNode(groups[0], places)
 	var sizes []int
@@ -122,6 +117,16 @@ func (g grouping) notes() (notes []string) {
 
 // place locates a global rank.
 type place struct{ node, local int }
+
+// placesOf returns the place of each global rank.
+func placesOf(nodes []launch.Node) (places []place) {
+	for node, n := range nodes {
+		for local := range n.Ranks {
+			places = append(places, place{node, local})
+		}
+	}
+	return places
+}
 
 // ranksPerNode returns how many ranks a group has on each of its nodes.
 func ranksPerNode(group []int, places []place) (counts []int) {

@@ -23,6 +23,8 @@ type NCCLLog struct {
 	Levels string `json:"levels,omitempty"`
 	// IsBounded limits the size of NCCL_DEBUG_FILE, for a command that may run for days.
 	IsBounded bool `json:"bounded,omitempty"`
+	// IgnoresFile keeps a runner from writing to its NCCL_DEBUG_FILE, which may be among the logs that the command has read.
+	IgnoresFile bool `json:"ignores_file,omitempty"`
 }
 
 // A logPrinter prints the lines of EventLog. It queues them, because a pager must not hold up the nodes' heartbeats.

@@ -165,7 +165,8 @@ func (l *launcher) start(
 		}
 	}
 	spec := launch.Spec{Run: l.runID, Launch: l.nextLaunch, Nodes: nodes, Settings: req.Settings,
-		Given: req.Given, NCCL: req.NCCL, Tuner: req.Tuner, Preemptible: l.yields, Log: launch.NCCLLog{IsBounded: l.isEndless}}
+		Given: req.Given, NCCL: req.NCCL, Tuner: req.Tuner, Preemptible: l.yields,
+		Log: launch.NCCLLog{IsBounded: l.isEndless, IgnoresFile: req.Workload != nil}}
 	l.nextLaunch++
 	session, err := l.Launch(ctx, members, spec)
 	for try := 0; try < 2 && launch.IsTransient(err); try++ {

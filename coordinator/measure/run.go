@@ -252,6 +252,9 @@ func unfinished(stored []record.Result) []record.Result {
 // fitScopes leaves out the default scopes that nodes with unequal numbers of ranks do not have. It returns the scopes that the user
 // will miss, and why.
 func (o RunOptions) fitScopes(nodes []launch.Node) string {
+	if o.Request.Workload != nil {
+		return ""
+	}
 	if hasUnequalRanks(nodes) && !o.NamesScopes && !o.isSeries() {
 		o.Request.Scopes = []string{record.GlobalScope}
 		return "intra and cross, which need the same number of ranks on every node: " + launch.DescribeRanks(nodes)
@@ -266,7 +269,7 @@ func hasUnequalRanks(nodes []launch.Node) bool {
 	return slices.ContainsFunc(nodes, func(n launch.Node) bool { return n.Ranks != nodes[0].Ranks })
 }
 
-// fitDtypes leaves the 8-bit floats out of -d all on NCCL, in all requests, if a node's GPUs or one of the libraries
+// fitDtypes leaves the 8-bit floats out of -d all on NCCL, or of a workload, in all requests, if a node's GPUs or one of the libraries
 // cannot reduce them. The cases depend on that, so a short launch asks each library first. If that launch fails, so
 // will the measuring one, which reports why.
 func (l *launcher) fitDtypes(ctx context.Context, nodes []launch.Node, requests ...*bench.Request) {
@@ -274,7 +277,7 @@ func (l *launcher) fitDtypes(ctx context.Context, nodes []launch.Node, requests 
 	why, asked := "", map[string]bool{}
 	for _, req := range requests {
 		library := req.NCCL[settings.LibraryName] + ":" + req.NCCL[settings.LibraryPathName]
-		if !req.AllDtypes || !req.OnNCCL() || asked[library] || why != "" {
+		if !req.MayOmitFP8() || !req.OnNCCL() || asked[library] || why != "" {
 			continue
 		}
 		asked[library] = true

@@ -18,6 +18,9 @@ const fitsEveryGPU = 16 << 20
 // that, so a short launch asks the nodes first. begun are the results of a plan that must be continued.
 func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, begun []record.Result, loads []workload) error {
 	first := loads[0].req
+	if first.Workload != nil {
+		return l.fitWorkload(ctx, nodes, loads)
+	}
 	keepsSizes := len(begun) > 0 && begun[0].LoweredFrom == 0
 	if !first.MayLowerSizes || first.Memory == record.MemoryHost || keepsSizes || slices.Max(first.Sizes) <= fitsEveryGPU {
 		return nil
@@ -42,6 +45,19 @@ func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, begun []re
 	l.printNotes([]string{fmt.Sprintf("lowering -e from %s to %s: the buffers of larger sizes do not fit in %d MiB of GPU memory",
 		textfmt.Size(asked), textfmt.Size(slices.Max(sizes)), room.Total>>20)})
 	return nil
+}
+
+// fitWorkload refuses a job whose groups the nodes cannot form, before any launch. It then leaves out the cases that are too large.
+func (l *launcher) fitWorkload(ctx context.Context, nodes []launch.Node, loads []workload) error {
+	first := loads[0].req
+	if _, err := newWorkload(first, nodes); err != nil || slices.Max(first.Sizes) <= fitsEveryGPU {
+		return err
+	}
+	room, err := l.findGPURoom(ctx, nodes, first)
+	for _, w := range loads {
+		w.req.Room = room.Buffers
+	}
+	return err
 }
 
 func (l *launcher) findGPURoom(ctx context.Context, nodes []launch.Node, req *bench.Request) (room bench.GPURoom, err error) {

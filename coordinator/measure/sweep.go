@@ -217,16 +217,20 @@ func (s *sweep) planLaunches() error {
 			return fmt.Errorf("cannot resume %s: it was measured on %v, and this cluster is %v", s.Dir, s.Manifest.Hosts, hosts)
 		}
 		stored, have := record.WithoutIncidents(base.stored), launch.Ranks(base.nodes)
-		if len(stored) > 0 && stored[0].TotalRanks() != have {
-			return fmt.Errorf("cannot resume %s: it was measured on %d ranks, and this cluster has %d", s.Dir, stored[0].TotalRanks(), have)
+		if len(stored) > 0 && stored[0].LaunchedRanks() != have {
+			return fmt.Errorf("cannot resume %s: it was measured on %d ranks, and this cluster has %d", s.Dir, stored[0].LaunchedRanks(), have)
 		}
 		return nil
 	}
-	tests := (len(s.Manifest.Variants) - 1) * bench.CountSeries(cases) * compare.Bands(base.req.Sizes)
+	pooled, single := bench.CountSeries(cases)*compare.Bands(base.req.Sizes), len(cases) // tests of each variant
+	if base.req.Workload != nil {                                                        // the sum of calls × time is one more
+		pooled, single = min(pooled, single)+1, single+1
+	}
+	tests := (len(s.Manifest.Variants) - 1) * pooled
 	need := compare.LeastLaunches(tests)
 	s.Manifest.Hosts = hosts
 	if s.Manifest.Launches == 0 {
-		s.Manifest.Launches = max(need, compare.LeastLaunches((len(s.Manifest.Variants)-1)*len(cases))) // to test each size
+		s.Manifest.Launches = max(need, compare.LeastLaunches((len(s.Manifest.Variants)-1)*single)) // to test each size
 	}
 	s.Manifest.Launches += s.Manifest.Launches % 2
 	fmt.Fprintf(s.Errs, "%s of %s, %s each, plus %d of the baseline to measure noise (A/A); seed %d\n",

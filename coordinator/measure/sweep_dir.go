@@ -19,6 +19,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
+	jobs "busbw/reports/workload"
 )
 
 // Manifest is the content of sweep.json, from which a sweep can be resumed. Launches are numbered in the order in
@@ -34,6 +35,7 @@ type Manifest struct {
 	Budget     string              `json:"budget,omitempty"`   // the initial --budget
 	Confirms   bool                `json:"confirms,omitempty"` // it ends by measuring its advice; earlier releases did not
 	Flags      map[string][]string `json:"flags"`
+	Workload   []jobs.Test         `json:"workload,omitempty"` // the logs need not outlive the start of the sweep
 	Hosts      []string            `json:"hosts"`
 	Version    string              `json:"version"`
 	Began      time.Time           `json:"began"`
@@ -87,6 +89,9 @@ func parseManifest(dir string, text []byte) (_ *Manifest, err error) {
 	}
 	if m.Format != 1 || len(m.Variants) < 2 || m.Launches < 1 || m.Launches > 1000 || m.AALaunches < 0 || m.AALaunches > 1000 {
 		return nil, fmt.Errorf("%s is not a manifest that this release can read", filepath.Join(dir, ManifestName))
+	}
+	if (len(m.Workload) > 0) != (m.Flags["workload"] != nil) {
+		return nil, fmt.Errorf("%s has only one of the flag --workload and its cases", filepath.Join(dir, ManifestName))
 	}
 	if m.Engine != "" && !slices.Contains(settings.Engines(), m.Engine) {
 		return nil, fmt.Errorf("%s: unknown engine %.40q; the engines are %s",

@@ -55,35 +55,23 @@ type Advice struct {
 // ownTuner is the name that NCCL logs for busbw's plugin.
 const ownTuner = "busbw"
 
-// Advise sets t.Advice, unless the baseline is the best. It prefers the lines, which need no plugin, unless the tuner
-// file avoids their loss or the Risk of a forced choice, or gains more than the margin over them. After a sweep of one size, the
-// file would match a single byte count, so it is advised only if no lines can be.
+// Advise sets t.Advice, unless the baseline is the best.
 func (t *Tuning) Advise(trials []Trial) {
 	if t.Cures != nil { // speed comes second
 		return
 	}
 	lines, file := t.adviseLines(), &Advice{Outcome: Pending}
-	best := lines.Setting
-	for _, head := range t.tunedHeads(trials[0].Results) {
-		ranges, _ := t.tunedRanges(head, trials)
-		file.rules = append(file.rules, slices.DeleteFunc(ranges, func(r tunedRange) bool { return r.algorithm == "" })...)
-	}
+	ranges, _ := t.allRanges(trials)
+	file.rules = slices.DeleteFunc(ranges, func(r tunedRange) bool { return r.algorithm == "" })
 	for _, r := range file.rules {
 		file.Rules += r.String()
 	}
-	lead, needed := 0.0, math.Log1p(t.Margin) // of the file over the lines, as the logarithm of the mean speed
-	for i := range t.Bands {
-		b := &t.Bands[i]
+	for _, b := range sliceutil.Pointers(t.Bands) {
 		if b.isTuned(file.rules, trials[0].Results) {
 			file.won = append(file.won, b)
-			lead += b.entry(b.Winner).logChange() / float64(len(t.Bands))
 		}
-		lead -= b.entry(best).logChange() / float64(len(t.Bands))
-		switch b.entry(best).Verdict {
-		case Faster:
+		if b.entry(lines.Setting).Verdict == Faster {
 			lines.won = append(lines.won, b)
-		case Slower:
-			needed = 0
 		}
 	}
 	file.peak = t.largestText(func(b *Band, e *Entry) bool { return e.Setting == b.Winner && slices.Contains(file.won, b) })
@@ -92,23 +80,48 @@ func (t *Tuning) Advise(trials []Trial) {
 			file.Displaces)
 		t.Warnings = append(t.Warnings, file.Caution)
 	}
+	if t.Workload != nil {
+		t.Advice = t.adviseForWorkload(lines, file, trials)
+	} else {
+		t.Advice = t.adviseForSizes(lines, file)
+	}
+	if t.channelsWarning = t.addedChannelsText(t.Advice); t.channelsWarning != "" {
+		t.Warnings = append(t.Warnings, t.channelsWarning)
+	}
+}
+
+// adviseForSizes returns the advice of a sweep whose sizes count alike, or nil. It prefers the lines, which need no plugin, unless
+// the tuner file avoids their loss or the Risk of a forced choice, or gains more than the margin over them. After a sweep of one
+// size, the file would match a single byte count, so it is advised only if no lines can be.
+func (t *Tuning) adviseForSizes(lines, file *Advice) *Advice {
+	best := lines.Setting
+	lead, needed := 0.0, math.Log1p(t.Margin) // of the file over the lines, as the logarithm of the mean speed
+	for _, b := range sliceutil.Pointers(t.Bands) {
+		if slices.Contains(file.won, b) {
+			lead += b.entry(b.Winner).logChange() / float64(len(t.Bands))
+		}
+		lead -= b.entry(best).logChange() / float64(len(t.Bands))
+		if b.entry(best).Verdict == Slower {
+			needed = 0
+		}
+	}
 	// The file has no use if most of the gain is from variables that it cannot express.
 	replacesLines := sliceutil.All(t.Settings[best].changed, isChoiceVariable) || lead >= -math.Log1p(t.Margin)
 	forcesChoice := slices.ContainsFunc(t.Settings[best].changed, isChoiceVariable)
 	file.Risk = exactRulesRisk(file.rules)
 	switch {
-	case file.won != nil && best != 0 && hasOneSize(trials[0].Results):
-		t.Advice, lines.fallback = lines, file
+	case file.won != nil && best != 0 && hasOneSize(t.baseline):
+		lines.fallback = file
+		return lines
 	case file.won != nil && (best == 0 || lead > needed):
-		t.Advice = file
+		return file
 	case file.won != nil && lines.Risk != "" && forcesChoice && replacesLines:
-		t.Advice, file.fallback = file, lines
+		file.fallback = lines
+		return file
 	case best != 0:
-		t.Advice = lines
+		return lines
 	}
-	if t.channelsWarning = t.addedChannelsText(t.Advice); t.channelsWarning != "" {
-		t.Warnings = append(t.Warnings, t.channelsWarning)
-	}
+	return nil
 }
 
 // adviseLines returns the advice to use the lines of the best single setting.
@@ -125,7 +138,7 @@ func (t *Tuning) adviseLines() *Advice {
 // bestSetting returns the best single setting whose lines may be advised, which is 0 for the baseline.
 func (t *Tuning) bestSetting() int {
 	for _, c := range t.One {
-		if !t.breaksJobs(c.Setting) {
+		if !t.breaksJobs(c.Setting) && !t.Workload.forbidsLines() {
 			return c.Setting
 		}
 	}
@@ -172,7 +185,7 @@ func otherTuner(results []record.Result) string {
 }
 
 // Confirm judges t.Advice by fresh launches of the baseline and of the advice. The sizes at which it should gain were
-// chosen beforehand, so they make one test, which needs no correction.
+// chosen beforehand, so they make one test, which needs no correction. In a workload, that is the test of all calls × time.
 func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 	fresh, err := Tune([]Trial{{Name: "the baseline", Results: baseline}, {Results: advised}}, nil, t.Margin)
 	if err != nil {
@@ -207,7 +220,18 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 			}
 		}
 	}
+	if t.Workload != nil {
+		won = all
+	}
+	t.judgeFresh(fresh, won, all, advised)
+	return nil
+}
+
+// judgeFresh sets the outcome of t.Advice from the rows of its fresh launches: those at which it should gain, and all.
+func (t *Tuning) judgeFresh(fresh *Tuning, won, all []Row, advised []record.Result) {
+	a := t.Advice
 	a.Gain, a.Overall = testOnce(won, 1, t.Margin), testOnce(all, 1, t.Margin)
+	mustLoseNowhere := a.Setting == 0 && t.Workload == nil // that is the purpose of the file, if the job's sizes are unknown
 	switch {
 	case a.Gain == nil || a.Overall == nil:
 		a.Gain, a.Overall, a.Why = nil, nil, "too few launches have a result at every size"
@@ -216,7 +240,7 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 		if a.ignored {
 			a.Why += ", and NCCL's log does not show busbw's tuner plugin"
 		}
-	case a.Overall.Verdict == Slower, a.Setting == 0 && a.loss != "": // the purpose of the file is to lose nowhere
+	case a.Overall.Verdict == Slower, mustLoseNowhere && a.loss != "":
 		a.Why = "it loses elsewhere"
 	case fresh.stalls(1):
 		a.Why = "it " + fresh.stallOf(1)
@@ -225,7 +249,6 @@ func (t *Tuning) Confirm(baseline, advised []record.Result) error {
 	default:
 		a.Outcome, a.MeanGain = Confirmed, reducedGain(won, a.Gain, t.Margin)
 	}
-	return nil
 }
 
 // testOnce compares a side with the first over some rows. It returns nil if the launches are too few.

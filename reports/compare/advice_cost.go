@@ -72,7 +72,7 @@ func (t *Tuning) leanerText(a *Advice, cost *SettingCost) (text string) {
 	for i, s := range t.Settings {
 		isOther := i != 0 && (a == nil || i != a.Setting)
 		isSafe := !t.breaksJobs(i) && s.caution == t.Settings[0].caution && !s.failed && !t.stalls(i)
-		if !isOther || !isSafe || !t.isAsFast(i, a) {
+		if !isOther || !isSafe || t.Workload.forbidsLines() || !t.isAsFast(i, a) {
 			continue
 		}
 		change := s.Cost.against(cost)

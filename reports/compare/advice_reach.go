@@ -28,6 +28,9 @@ func isChoiceVariable(name string) bool { return slices.Contains(choiceVariables
 
 // unmeasuredRisk names the sizes at which a setting would apply without evidence, or returns "".
 func (t *Tuning) unmeasuredRisk() string {
+	if t.Workload != nil {
+		return "risk: calls that were not logged or not measured can be slower"
+	}
 	from, to := int64(0), int64(minVeryLarge) // what every table covers
 	for _, bands := range sliceutil.Runs(t.Bands, func(a, b Band) bool { return a.Head == b.Head }) {
 		if bands = sliceutil.Filter(bands, func(b Band) bool { return b.To > 0 }); bands != nil {

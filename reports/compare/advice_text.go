@@ -22,7 +22,8 @@ func (a *Advice) hasOnlyComments() bool {
 
 // concludeAdvice states the advice and its gain. Its outcome decides the next step.
 func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
-	name, gain := "the tuner file", "up to "+a.peak
+	name := "the tuner file"
+	gain, fresh := t.gainTexts(a)
 	apply := "copy both files to every node, and add the shell lines to your job"
 	switch {
 	case a.Setting == 0:
@@ -31,7 +32,10 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	default:
 		name, apply = "the printed shell lines for "+t.label(a.Setting), "add the printed shell lines to your job"
 	}
-	if a.loss != "" {
+	switch {
+	case a.loss != "" && t.Workload != nil:
+		gain += "; that includes a loss: " + a.loss
+	case a.loss != "":
 		gain += ", but " + a.loss
 	}
 	why := textfmt.SanitizeText(cmp.Or(a.Why, "its fresh launches are missing"))
@@ -43,12 +47,12 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	var next string
 	switch a.Outcome {
 	case Confirmed:
-		c.Verdict, c.Advice, next = record.Pass, "use "+name+": "+gain+"; confirmed "+a.freshText(), apply
+		c.Verdict, c.Advice, next = record.Pass, "use "+name+": "+gain+"; confirmed "+fresh, apply
 		if a.MeanGain != nil {
 			c.Advice += "; stalls take most of that gain: over all iterations, the speed changes by " + changeText(*a.MeanGain.Change)
 		}
 	case Refuted:
-		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, a.freshText(), a.loss)
+		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, fresh, a.loss)
 		next = keepSettings
 	case Skipped:
 		next = "install busbw with its tuner plugin on every node, then: " + a.Resume
@@ -72,13 +76,21 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	}
 }
 
-// freshText returns the result of the fresh launches, or "".
-func (a *Advice) freshText() string {
+// gainTexts returns the gain of the advice, and what the fresh launches add to that, or "".
+func (t *Tuning) gainTexts(a *Advice) (gain, fresh string) {
 	g := a.Gain
-	if g == nil {
-		return ""
+	switch {
+	case t.Workload != nil && g == nil:
+		return a.peak, ""
+	case t.Workload != nil && a.Outcome == Confirmed:
+		return g.timeText(), fmt.Sprintf("in %d fresh launches", g.Launches)
+	case t.Workload != nil:
+		return a.peak, fmt.Sprintf("in %d fresh launches, %s", g.Launches, g.timeText())
+	case g == nil:
+		return "up to " + a.peak, ""
 	}
-	return fmt.Sprintf("in %d fresh launches: mean change %s at the improved sizes (95%% CI %s to %s), and %s over all sizes", g.Launches,
+	return "up to " + a.peak, fmt.Sprintf(
+		"in %d fresh launches: mean change %s at the improved sizes (95%% CI %s to %s), and %s over all sizes", g.Launches,
 		changeText(*g.Change), changeText(g.Between[0]), changeText(g.Between[1]), changeText(*a.Overall.Change))
 }
 

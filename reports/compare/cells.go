@@ -34,9 +34,12 @@ func ratedLimit(r *record.Result, o CompareOptions) (gbps float64, name string) 
 // emptyRow returns the row of r's case, without cells.
 func emptyRow(r *record.Result, apart []string) Row {
 	row := Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
-		Bytes: record.UnroundedBytes(r), unsized: !r.HasSize()}
-	if r.Split != nil {
+		Bytes: record.UnroundedBytes(r), unsized: !r.HasSize(), shape: r.GroupShape()}
+	if r.Split != nil && row.shape == "" {
 		row.split = r.SplitRule().String()
+	}
+	if r.Logged != nil {
+		row.calls = float64(r.Logged.Calls)
 	}
 	for _, d := range apart {
 		if row.With == nil {

@@ -58,6 +58,8 @@ type Row struct {
 	unsized bool              // Bytes is unknown, because the test failed before its first row
 	byBusbw bool              // its speeds are bandwidths, not inverse times
 	split   string            // the rule that formed the groups of the first side, if any
+	shape   string            // see record.Result.GroupShape
+	calls   float64           // in a job's log; 0 unless it is a case of a workload
 }
 
 // Cell is the measurement of one side in a row. Change is the change of speed against the baseline: 0.05 is 5 %
@@ -217,6 +219,9 @@ func (r *Row) titleWith(place string) string {
 	if r.Scope != "" {
 		text += ", scope " + textfmt.SanitizeCell(r.Scope)
 	}
+	if r.shape != "" {
+		text += ", " + r.shape
+	}
 	for _, k := range slices.Sorted(maps.Keys(r.With)) {
 		text += ", " + textfmt.Setting(k, r.With[k])
 	}
@@ -229,7 +234,7 @@ func caseKey(r *record.Result) string {
 	if r.Root != nil {
 		root = strconv.Itoa(*r.Root)
 	}
-	return fmt.Sprintf("%q", []string{r.Op, r.Scope, r.Dtype, r.Redop, root, strconv.FormatBool(r.InPlace),
+	return fmt.Sprintf("%q", []string{r.Op, r.Scope, r.GroupShape(), r.Dtype, r.Redop, root, strconv.FormatBool(r.InPlace),
 		strconv.FormatInt(record.UnroundedBytes(r), 10)})
 }
 

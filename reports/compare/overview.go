@@ -74,7 +74,7 @@ func (c *Comparison) Overview() *Overview {
 func (t *Tuning) Overview() *Overview {
 	o := &Overview{Conclusion: t.Conclude(), MeasuredOn: t.measuredOn(), Notes: t.notes()}
 	o.Lines, o.Affects = t.instructions()
-	o.Sections = append(t.tables(tuningHeads, t.allRows), t.costTables()...)
+	o.Sections = slices.Concat(t.totalTables(), t.tables(tuningHeads, t.allRows), t.costTables())
 	for side := range t.Settings {
 		o.Sides = append(o.Sides, t.label(side))
 	}

@@ -85,26 +85,24 @@ type tunedRange struct {
 // all else to NCCL. won is the number of such ranges. text is empty if NCCL's log shows no choices.
 func (t *Tuning) Tuner(trials []Trial) (text string, won int) {
 	var winners, fallback strings.Builder
-	for _, head := range t.tunedHeads(trials[0].Results) {
-		ranges, own := t.tunedRanges(head, trials)
-		for _, r := range ranges {
-			if r.winner == 0 {
-				continue
-			}
-			name := textfmt.SanitizeText(trials[r.winner].Name)
-			name = strings.ToValidUTF8(name[:min(len(name), maxTunerName)], "")
-			fmt.Fprintf(&winners, "# %s from %s to %s: %s is significantly faster",
-				r.op, textfmt.Size(int64(r.from)), textfmt.Size(int64(r.to)), name)
-			if r.algorithm == "" {
-				winners.WriteString(", but this file cannot express its settings\n")
-				continue
-			}
-			winners.WriteString("\n" + r.String())
-			won++
+	ranges, own := t.allRanges(trials)
+	for _, r := range ranges {
+		if r.winner == 0 {
+			continue
 		}
-		for _, l := range closeGaps(own) {
-			fallback.WriteString(l.String())
+		name := textfmt.SanitizeText(trials[r.winner].Name)
+		name = strings.ToValidUTF8(name[:min(len(name), maxTunerName)], "")
+		fmt.Fprintf(&winners, "# %s from %s to %s: %s is significantly faster",
+			r.op, textfmt.Size(int64(r.from)), textfmt.Size(int64(r.to)), name)
+		if r.algorithm == "" {
+			winners.WriteString(", but this file cannot express its settings\n")
+			continue
 		}
+		winners.WriteString("\n" + r.String())
+		won++
+	}
+	for _, l := range own {
+		fallback.WriteString(l.String())
 	}
 	if won == 0 && fallback.Len() == 0 {
 		return "", 0
@@ -116,6 +114,18 @@ func (t *Tuning) Tuner(trials []Trial) (text string, won int) {
 		fallback.WriteString(l.String())
 	}
 	return tunerHeader + winners.String() + tunerFallback + fallback.String(), won
+}
+
+// allRanges returns the ranges of all tables, and lines that repeat NCCL's own choices.
+func (t *Tuning) allRanges(trials []Trial) (ranges []tunedRange, own []tunerLine) {
+	for _, head := range t.tunedHeads(trials[0].Results) {
+		more, sizes := t.tunedRanges(head, trials)
+		ranges, own = append(ranges, more...), append(own, closeGaps(sizes)...)
+	}
+	if t.Workload != nil { // its rules span the logged sizes, not the measured ones
+		ranges, _ = t.workloadRanges(trials)
+	}
+	return ranges, own
 }
 
 // tunedHeads returns the first Head of each operation and communicator that a tuner file supports. Two scopes can
@@ -253,7 +263,7 @@ func (b *Band) has(r *record.Result) bool {
 	row := &b.firstRow
 	sameRoot := r.Root == nil || row.Root == nil || *r.Root == *row.Root
 	return r.Op == row.Op && r.Scope == row.Scope && r.InPlace == row.InPlace && r.Dtype == row.Dtype && r.Redop == row.Redop &&
-		sameRoot && r.RequestedBytes() >= b.From && r.RequestedBytes() <= b.To && r.Error == ""
+		sameRoot && r.RequestedBytes() >= b.From && r.RequestedBytes() <= b.To && r.Error == "" && r.GroupShape() == row.shape
 }
 
 // loggedChoice returns what NCCL chose at a size, if its log shows a single choice. The choice for a group of

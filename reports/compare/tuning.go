@@ -22,14 +22,15 @@ type Trial struct {
 // Tuning is the result of a sweep: which setting is better at which sizes, and with what confidence. Setting 0 is
 // the baseline.
 type Tuning struct {
-	Settings []Tried  `json:"settings"`
-	Margin   float64  `json:"margin"`
-	Tests    int      `json:"tests"` // number of tests in Holm's correction
-	Bands    []Band   `json:"bands"`
-	One      []Choice `json:"one_for_all,omitempty"` // candidates for a single setting, best first
-	Advice   *Advice  `json:"advice,omitempty"`      // set by Advise
-	Drift    *Drift   `json:"drift,omitempty"`
-	Warnings []string `json:"warnings,omitempty"`
+	Settings []Tried   `json:"settings"`
+	Margin   float64   `json:"margin"`
+	Tests    int       `json:"tests"` // number of tests in Holm's correction
+	Bands    []Band    `json:"bands"`
+	Workload *Workload `json:"workload,omitempty"`
+	One      []Choice  `json:"one_for_all,omitempty"` // candidates for a single setting, best first
+	Advice   *Advice   `json:"advice,omitempty"`      // set by Advise
+	Drift    *Drift    `json:"drift,omitempty"`
+	Warnings []string  `json:"warnings,omitempty"`
 	// Cures are the settings that always work where the baseline always fails, the safest and shortest first.
 	Cures []int `json:"cures,omitempty"`
 	// Incomplete says why the sweep lacks launches. The caller sets it.
@@ -68,7 +69,7 @@ type Tried struct {
 }
 
 // Band is a range of sizes of one operation in one scope. A launch is scored by the geometric mean of its speed
-// over these sizes, relative to the baseline.
+// over these sizes, relative to the baseline. In a workload, it is scored by its sum of calls × time.
 type Band struct {
 	Head    string   `json:"head"` // the title of its table: operation, type and scope
 	From    int64    `json:"from_bytes"`
@@ -78,8 +79,9 @@ type Band struct {
 	Winner  int      `json:"winner"`          // index of a setting; 0 if none is significantly faster than the baseline
 	Tied    []int    `json:"tied,omitempty"`  // settings that are not significantly slower than the winner
 	// Inconclusive is true if the band has no winner, and noise hides differences of more than 20 %.
-	Inconclusive bool `json:"inconclusive,omitempty"`
-	firstRow     Row  // has the operation, type, placement and scope of all its rows
+	Inconclusive bool    `json:"inconclusive,omitempty"`
+	TimeShare    float64 `json:"time_share,omitempty"` // in a workload: of the baseline's calls × time
+	firstRow     Row     // has the operation, type, placement and scope of all its rows
 	rows         []Row
 }
 
@@ -158,7 +160,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 		}
 	}
 	t.findCures(slices.Concat(t.baseline, twice))
-	rangeOf := t.resolution(len(rows))
+	rangeOf := t.resolution(rows)
 	sameBand := func(a, b Row) bool { return a.title() == b.title() && rangeOf(a.Bytes) == rangeOf(b.Bytes) }
 	for _, band := range sliceutil.Runs(rows, sameBand) {
 		if b, ok := t.scoreBand(band, len(sides)-1); ok {
@@ -175,6 +177,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	} else {
 		t.wanted = 0
 	}
+	t.addWorkload(rows, len(sides)-1)
 	t.judge()
 	t.rankOverall()
 	t.findDrift(rows, sides)

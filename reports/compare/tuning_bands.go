@@ -40,8 +40,12 @@ func LeastLaunches(tests int) int {
 
 // resolution returns a function that is equal for the sizes of one band. A crossover can lie between any two sizes,
 // so each is a band of its own, unless the launches are too few for that many tests.
-func (t *Tuning) resolution(cases int) func(size int64) int64 {
-	launches, need := t.Settings[0].Launches, LeastLaunches(cases*(len(t.Settings)-1))
+func (t *Tuning) resolution(rows []Row) func(size int64) int64 {
+	tests := len(rows)
+	if isWeighted(rows) {
+		tests++ // their sum
+	}
+	launches, need := t.Settings[0].Launches, LeastLaunches(tests*(len(t.Settings)-1))
 	if launches >= need {
 		return func(size int64) int64 { return size }
 	}
@@ -93,23 +97,34 @@ func (t *Tuning) scoreBand(rows []Row, twice int) (b Band, ok bool) {
 }
 
 // scores returns the score of each launch of a side that has every row: the geometric mean of its speeds relative
-// to the baseline's medians.
+// to the baseline's medians. For the rows of a workload, it is the baseline's sum of calls × time over its own.
 func scores(rows []Row, side int) (out []float64) {
+	weighted := isWeighted(rows)
 	sums, counts := map[launchID]float64{}, map[launchID]int{}
 	var order []launchID
+	var baseSeconds float64
 	for i := range rows {
 		base := stats.Median(rows[i].Cells[0].speeds)
+		baseSeconds += rows[i].calls / base
 		c := &rows[i].Cells[side]
 		for j, l := range c.launches {
 			if counts[l] == 0 {
 				order = append(order, l)
 			}
-			sums[l] += math.Log(c.speeds[j] / base)
+			if weighted {
+				sums[l] += rows[i].calls / c.speeds[j]
+			} else {
+				sums[l] += math.Log(c.speeds[j] / base)
+			}
 			counts[l]++
 		}
 	}
 	for _, l := range order {
-		if counts[l] == len(rows) {
+		switch {
+		case counts[l] != len(rows):
+		case weighted:
+			out = append(out, baseSeconds/sums[l])
+		default:
 			out = append(out, math.Exp(sums[l]/float64(len(rows))))
 		}
 	}

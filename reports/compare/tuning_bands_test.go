@@ -19,7 +19,7 @@ func TestSizesArePooledForLackOfLaunches(t *testing.T) {
 	}{{6, 1, 23, "false 0"}, {6, 2, 12, "true 8"}, {7, 1, 24, "true 8"}, {8, 2, 12, "false 0"}, {5, 1, 2, "true 0"}} {
 		got := Tuning{Settings: make([]Tried, 1+c.variants)}
 		got.Settings[0].Launches = c.launches
-		rangeOf := got.resolution(c.cases)
+		rangeOf := got.resolution(make([]Row, c.cases))
 		expectListed(t, fmt.Sprintf("%+v", c), c.want, rangeOf(8) == rangeOf(16), got.wanted)
 	}
 }

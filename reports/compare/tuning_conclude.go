@@ -68,6 +68,9 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 	default:
 		t.concludeWithoutAdvice(&c)
 	}
+	if w := t.Workload; w != nil {
+		c.Advice, c.Speed = joinClauses(c.Advice, w.unmeasuredText()), cmp.Or(w.largestTimes, c.Speed)
+	}
 	t.addErrorCause(&c)
 	c.Title = conclusion.SpeedLines(c.Advice)[0]
 	c.Cost = t.costText(a)
@@ -184,8 +187,9 @@ func (t *Tuning) untestedText() string {
 // fastestOnAverage returns the setting with the highest geometric mean over all bands, whatever its significance.
 func (t *Tuning) fastestOnAverage() (best int) {
 	sums, counts := make([]float64, len(t.Settings)), make([]int, len(t.Settings))
-	for i := range t.Bands {
-		for _, e := range t.Bands[i].Entries {
+	bands := t.rankedBands()
+	for i := range bands {
+		for _, e := range bands[i].Entries {
 			if e.Change != nil {
 				sums[e.Setting] += math.Log1p(*e.Change)
 				counts[e.Setting]++
@@ -193,7 +197,7 @@ func (t *Tuning) fastestOnAverage() (best int) {
 		}
 	}
 	for i, s := range t.Settings {
-		if counts[i] == len(t.Bands) && !s.Inert && sums[i] > sums[best] {
+		if counts[i] == len(bands) && !s.Inert && sums[i] > sums[best] {
 			best = i
 		}
 	}
@@ -203,16 +207,21 @@ func (t *Tuning) fastestOnAverage() (best int) {
 // concludeWithoutAdvice fills in the advice, the note and the next step of a sweep whose tests found nothing to set.
 func (t *Tuning) concludeWithoutAdvice(c *conclusion.Conclusion) {
 	noise := t.Margin
-	for i := range t.Bands {
-		if n := t.Bands[i].Noise; n != nil {
-			noise = max(noise, *n)
+	for _, b := range t.rankedBands() {
+		if b.Noise != nil {
+			noise = max(noise, *b.Noise)
 		}
 	}
 	c.Note = fmt.Sprintf("differences below %s are within the noise or the margin", textfmt.Percent(noise))
 	gain, gainAt := t.largest(isWinner)
 	next := keepSettings
 	switch hidden := t.inconclusiveText(); {
-	case gain != nil:
+	case t.Workload != nil && t.Workload.Total.Winner != 0:
+		c.Verdict = record.Unknown
+		c.Advice, next = t.unusedTotalTexts()
+	case t.Workload != nil && hidden == "" && t.unjudged() == nil:
+		c.Advice = t.keepText() + ": no setting significantly reduces the time of the logged collectives"
+	case t.Workload == nil && gain != nil:
 		why := "is not faster over all sizes"
 		if t.breaksJobs(gain.Setting) {
 			why = "is unsafe"
@@ -246,7 +255,7 @@ func isWinner(b *Band, e *Entry) bool { return e.Setting == b.Winner }
 // the setting with the largest gain is faster.
 func (t *Tuning) UnusedGain() (winners []int, rows []Row) {
 	gain, at := t.largest(isWinner)
-	if gain == nil || t.advice() != nil {
+	if gain == nil || t.advice() != nil || t.Workload != nil { // a job does not choose its cases
 		return nil, nil
 	}
 	for _, b := range t.Bands {
@@ -270,6 +279,12 @@ func (t *Tuning) keepText() string {
 
 // inconclusiveText says in how many bands noise hides large differences, or returns "" if it does in none.
 func (t *Tuning) inconclusiveText() string {
+	if w := t.Workload; w != nil {
+		if !w.Total.Inconclusive {
+			return ""
+		}
+		return "unknown: " + hiddenText(w.Total.hidden())
+	}
 	bands, hidden := 0, 0.0
 	for i := range t.Bands {
 		if b := &t.Bands[i]; b.Inconclusive {

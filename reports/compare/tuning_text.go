@@ -75,7 +75,7 @@ func (t *Tuning) allRows(b *Band) (rows [][]string) {
 		sizes, channels, interval, p, verdict := "", textfmt.None, textfmt.None, textfmt.None, t.verdictCell(b, &e)
 		switch e.Setting {
 		case 0:
-			sizes, verdict = b.sizes(), "baseline"
+			sizes, verdict = b.sizesCell(), "baseline"
 			if b.Noise != nil {
 				verdict += ", noise " + textfmt.Percent(*b.Noise)
 			}
@@ -105,7 +105,7 @@ func (t *Tuning) bestRow(b *Band) [][]string {
 	if b.Winner == 0 && len(b.Entries) > 1 {
 		e = &b.Entries[1]
 	}
-	return [][]string{{b.sizes(), textfmt.OptionalRate(b.busbw(0)), t.label(e.Setting),
+	return [][]string{{b.sizesCell(), textfmt.OptionalRate(b.busbw(0)), t.label(e.Setting),
 		textfmt.OptionalRate(b.busbw(e.Setting)), e.changeCell(), t.verdictCell(b, e)}}
 }
 
@@ -204,6 +204,7 @@ func (t *Tuning) warningLines() (lines []string) {
 func tuningTable(b *bytes.Buffer, t *Tuning, term terminal.Terminal) error {
 	term.Wrap(b, "", "  ", t.measuredOn())
 	err := drawTables(b, term, t.tables(bestHeads, t.bestRow), "lrlrrl", nil)
+	err = cmp.Or(err, drawTables(b, term, t.totalTables(), "lrrrl", nil))
 	legend := "busbw in " + t.busbwUnit() + ". " + Same + ": no significant difference. All settings: --format md or html."
 	for _, l := range slices.Concat([]string{legend}, t.settingLines(false), t.warningLines()) {
 		term.Wrap(b, "", "  ", l)
@@ -235,6 +236,7 @@ func tuningMarkdown(b *bytes.Buffer, t *Tuning, _ terminal.Terminal) error {
 		}
 		fmt.Fprintf(b, "```\n%s\n```\n", strings.ReplaceAll(strings.Join(lines, "\n"), "```", "'''"))
 	}
+	writeMarkdownTables(b, t.totalTables(), "|---|--:|--:|--:|---|")
 	writeMarkdownTables(b, t.tables(tuningHeads, t.allRows), "|---|---|--:|--:|--:|--:|--:|--:|---|")
 	writeMarkdownTables(b, t.costTables(), costRule)
 	for _, l := range t.notes() {

@@ -18,8 +18,7 @@ func (t *Tuning) judge() {
 	var at []*Entry
 	var floors, least []float64 // least has the smallest p that the sample sizes allow
 	fewest := math.MaxInt
-	for i := range t.Bands {
-		b := &t.Bands[i]
+	for _, b := range t.testedBands() {
 		base := &b.Entries[0]
 		floor := t.Margin
 		if b.Noise != nil {
@@ -65,8 +64,8 @@ func (t *Tuning) judge() {
 				"use %d launches or fewer settings",
 				t.Tests, fewest, need))
 	}
-	for i := range t.Bands {
-		t.pickWinner(&t.Bands[i])
+	for _, b := range t.testedBands() {
+		t.pickWinner(b)
 	}
 }
 
@@ -145,18 +144,19 @@ func isFewer(channels, than int) bool { return 0 < channels && channels < than }
 
 // rankOverall ranks the baseline and the settings that are significantly faster in some band by their cost if used
 // at all sizes. Other settings are not candidates, whatever their medians. Of those that tie with the cheapest in
-// every band, the one with the fewest channels comes first.
+// every band, the one with the fewest channels comes first. A workload has one such band, its total.
 func (t *Tuning) rankOverall() {
+	bands := t.rankedBands()
 	for i, s := range t.Settings {
-		isCandidate := i == 0 || slices.ContainsFunc(t.Bands, func(b Band) bool { return b.beatsBaseline(i) })
+		isCandidate := i == 0 || slices.ContainsFunc(bands, func(b Band) bool { return b.beatsBaseline(i) })
 		if s.Out != "" || s.Inert || !isCandidate || t.stalls(i) {
 			continue
 		}
 		c := Choice{Setting: i}
 		var sum float64
 		complete := true
-		for j := range t.Bands {
-			b := &t.Bands[j]
+		for j := range bands {
+			b := &bands[j]
 			mine := b.entry(i).speed()
 			best := max(mine, b.entry(b.Winner).speed())
 			if complete = mine > 0; !complete {
@@ -168,8 +168,8 @@ func (t *Tuning) rankOverall() {
 				c.Worst, c.Where = cost, b.where()
 			}
 		}
-		if complete && len(t.Bands) > 0 {
-			c.Mean = max(0, -math.Expm1(sum/float64(len(t.Bands))))
+		if complete && len(bands) > 0 {
+			c.Mean = max(0, -math.Expm1(sum/float64(len(bands))))
 			t.One = append(t.One, c)
 		}
 	}
@@ -181,7 +181,7 @@ func (t *Tuning) rankOverall() {
 	for i, c := range t.One {
 		trails := func(b Band) bool { return b.entry(c.Setting).trails(b.entry(cheapest), t.Margin) }
 		leaner := isFewer(t.totalChannels(c.Setting), t.totalChannels(t.One[0].Setting))
-		if c.Setting != 0 && leaner && !slices.ContainsFunc(t.Bands, trails) {
+		if c.Setting != 0 && leaner && !slices.ContainsFunc(bands, trails) {
 			copy(t.One[1:], t.One[:i])
 			t.One[0] = c
 		}

@@ -40,7 +40,7 @@ func (c *Conclusion) setInversion(v inversion) {
 func worstInversion(measurements []record.Measurement) (v inversion) {
 	series := map[string]map[int64][]*record.Measurement{} // the placements of each size
 	for i := range measurements {
-		if m := &measurements[i]; m.OnNCCL() && m.Timed && m.Stats.Median > 0 && !m.HasWrongData() {
+		if m := &measurements[i]; m.OnNCCL() && m.Logged == nil && m.Timed && m.Stats.Median > 0 && !m.HasWrongData() {
 			test := m.Result
 			test.Bytes, test.Asked, test.InPlace, test.Algorithm = 0, 0, false, ""
 			key := test.Key()

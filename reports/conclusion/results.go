@@ -76,6 +76,7 @@ func summarize(results []record.Result) (c Conclusion, failure string) {
 		c.Limit, c.Faster = withCount(comparedResults[last].Nodes, c.Limit), withCount(comparedResults[last].Nodes, c.Faster)
 	}
 	c.setSpeedOfRuns(results, measurements)
+	c.setWorkload(measurements)
 	var slow bool
 	c.Behind, slow = findStraggler(comparedResults, compared)
 	slowNetwork := first.belowLineRate()

@@ -271,7 +271,7 @@ func speedText(m *record.Measurement) string {
 // slowestGroupText names the slowest group of a split, or returns "".
 func slowestGroupText(m *record.Measurement) string {
 	if g, ok := m.SlowestGroup(); ok {
-		return fmt.Sprintf("(split %s, slowest: group %d)", m.SplitRule(), g)
+		return fmt.Sprintf("(%s, slowest: group %d)", m.SplitText(), g)
 	}
 	return ""
 }

@@ -48,6 +48,8 @@ type Result struct {
 
 	Split *Split `json:"split,omitempty"` // GlobalScope: how the ranks were cut into groups; absent: one group
 
+	Logged *Logged `json:"logged,omitempty"` // with --workload: the calls of the job that the case stands for
+
 	LongRound bool       `json:"long_round,omitempty"` // PairScope: part of the search for unsteady ports
 	Series    int        `json:"series,omitempty"`     // long rounds with the same number kept their connections
 	Suspect   *Pair      `json:"suspect,omitempty"`    // a long round of a trial: the port of its A is the suspect
@@ -330,7 +332,7 @@ func (r *Result) Check() error {
 			return fmt.Errorf("rank_mean[%d] is %g: expected a time", i, s)
 		}
 	}
-	return cmp.Or(r.checkSplit(), r.checkNodeIndices(), r.Waits.check(), r.Cost.Check())
+	return cmp.Or(r.checkSplit(), r.Logged.Check(), r.checkNodeIndices(), r.Waits.check(), r.Cost.Check())
 }
 
 // checkNodeIndices checks that blocks and port faults refer to hosts of the result.

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,13 +15,31 @@ import (
 )
 
 // Split describes the groups into which a SplitRule cut the global scope. They are in the order of their colors.
+// The groups of a workload have no rule.
 type Split struct {
-	Rule  string   `json:"rule"`  // as SplitRule.String returns it
+	Rule  string   `json:"rule"`  // as SplitRule.String returns it, or ""
 	Nodes int      `json:"nodes"` // the most that one group spans
 	Names []string `json:"names"` // by group, where its ranks are: "local rank 3 of gpu01 to gpu64"
 	// Ranks holds the number of ranks of each group, if they differ. Result.Ranks is then that of group 0, the largest.
 	Ranks []int `json:"ranks,omitempty"`
+	Idle  int   `json:"idle,omitempty"` // ranks that are in no group
 }
+
+// ShapeText describes a group: "16 ranks on 2 nodes".
+func ShapeText(ranks, nodes int) string {
+	return textfmt.Count(ranks, "rank") + " on " + textfmt.Count(nodes, "node")
+}
+
+// GroupShape describes the groups of a split that has no rule: "groups of 4 ranks on 2 nodes". It is "" for any other result.
+func (r *Result) GroupShape() string {
+	if r.Split == nil || r.Split.Rule != "" {
+		return ""
+	}
+	return "groups of " + ShapeText(r.Ranks, r.Split.Nodes)
+}
+
+// SplitText names the split of r, which must have one: "split AND 0x7", or its GroupShape.
+func (r *Result) SplitText() string { return cmp.Or(r.GroupShape(), "split "+r.SplitRule().String()) }
 
 // RanksText returns the size of the groups, of which the first has the given ranks: "8 ranks", "5 to 6 ranks". s may be nil.
 func (s *Split) RanksText(first int) string {
@@ -57,6 +76,14 @@ func (r *Result) TotalRanks() int {
 		return r.Ranks * max(r.Groups, 1)
 	}
 	return sliceutil.Sum(r.Split.Ranks)
+}
+
+// LaunchedRanks is TotalRanks with the ranks that are in no group.
+func (r *Result) LaunchedRanks() int {
+	if r.Split == nil {
+		return r.TotalRanks()
+	}
+	return r.TotalRanks() + r.Split.Idle
 }
 
 // SplitRule computes a color from a global rank, as NCCL_TESTS_SPLIT does. Ranks of one color form a group. The zero
@@ -155,7 +182,7 @@ func (s SplitRule) normal() SplitRule {
 	return s
 }
 
-// SplitRule returns the rule that formed the groups of r. Without a split, it is the zero value.
+// SplitRule returns the rule that formed the groups of r. Without one, it is the zero value.
 func (r *Result) SplitRule() SplitRule {
 	if r.Split == nil {
 		return SplitRule{}
@@ -170,7 +197,7 @@ func (r *Result) checkSplit() error {
 	if s == nil {
 		return nil
 	}
-	if _, err := ParseSplit(s.Rule); err != nil {
+	if _, err := ParseSplit(s.Rule); err != nil && s.Rule != "" {
 		return fmt.Errorf("split %.40q: %w", s.Rule, err)
 	}
 	if len(s.Names) != r.Groups || s.Nodes < 1 || s.Nodes > r.Nodes {

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -36,7 +37,7 @@ func (r *Result) VariantText() string { return r.describeVariant(r.SplitRule()) 
 func (r *Result) describeVariant(rule SplitRule) string {
 	var parts []string
 	if r.Split != nil {
-		parts = append(parts, "split "+rule.String())
+		parts = append(parts, cmp.Or(r.GroupShape(), "split "+rule.String()))
 	}
 	if r.GraphLaunches != 0 {
 		parts = append(parts, fmt.Sprintf("-G %d", r.GraphLaunches))

@@ -61,6 +61,10 @@ func Random(r *rand.Rand) record.Result {
 			res.Split.Names = append(res.Split.Names, "a to c")
 		}
 	}
+	if l := res.Logged; l != nil {
+		l.Calls, l.MinBytes, l.MaxBytes = 1+l.Calls, 1+l.MinBytes, 1+l.MinBytes+l.MaxBytes
+		l.Share, l.OnceShare, l.SendShare = min(l.Share, 1), min(l.OnceShare, 1), min(l.SendShare, 1)
+	}
 	if res.Staged != nil {
 		*res.Staged = min(*res.Staged, 1)
 	}

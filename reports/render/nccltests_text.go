@@ -76,7 +76,7 @@ func (t NCCLTest) writeFooter(b *bytes.Buffer) {
 	if rows := t.timedRows(); len(rows) > 0 {
 		last := rows[len(rows)-1].either()
 		if g, ok := last.SlowestGroup(); ok {
-			fmt.Fprintf(b, "# split %s: slowest at %s: %s\n", last.SplitRule(), bytesText(&last.Result), last.GroupName(g))
+			fmt.Fprintf(b, "# %s: slowest at %s: %s\n", last.SplitText(), bytesText(&last.Result), last.GroupName(g))
 		}
 	}
 	t.writeSummary(b)

@@ -125,7 +125,7 @@ func modeText(r *record.Result) string {
 func groupingText(r *record.Result) string {
 	switch {
 	case r.Split != nil:
-		return "split " + r.SplitRule().String()
+		return r.SplitText()
 	case r.Groups <= 1:
 		return ""
 	case r.Scope == record.CrossScope:

@@ -104,6 +104,9 @@ func memorySize(r *record.Result) int {
 	if r.Split != nil {
 		n += int(unsafe.Sizeof(*r.Split)) + len(r.Split.Rule) + stringsSize(r.Split.Names) + 8*len(r.Split.Ranks)
 	}
+	if r.Logged != nil {
+		n += int(unsafe.Sizeof(*r.Logged))
+	}
 	for _, d := range r.Devices {
 		n += int(unsafe.Sizeof(d)) + len(d.Name) + len(d.PCI)
 	}

@@ -91,7 +91,7 @@ func openUsersLog(spec *launch.Spec, print func(lines string)) (u *usersLog, err
 	}
 	levels := parseLevels(level, os.Getenv(debugLevelsName))
 	isFile := !slices.Contains([]string{"", "/dev/stdout", "/dev/stderr"}, pattern) // nobody sees the output of a runner
-	if isFile && levels > levelVersion {
+	if isFile && !spec.Log.IgnoresFile && levels > levelVersion {
 		if u.file, err = openLogFile(pattern, spec); err == nil {
 			u.levels, u.to = levels, u.file.write
 		}

@@ -55,3 +55,13 @@ func TestPlaceholdersOfTheUsersLog(t *testing.T) {
 	name, _ := os.Hostname()
 	expectWhole(t, "name", logFileName("%h.%p.%%p", 7), strings.Split(name, ".")[0]+".7.%p")
 }
+
+// A worker may have inherited the variables with which a job was logged.
+func TestWorkloadLeavesTheJobsLogAlone(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv(debugFileName, "job.log")
+	must(t, os.WriteFile("job.log", []byte("first\nsecond\n"), 0o600))
+	_, err := openUsersLog(&launch.Spec{Log: launch.NCCLLog{IgnoresFile: true}}, nil)
+	must(t, err)
+	expectPrinted(t, "the job's log", "[second]", logLines(t, "job.log"))
+}

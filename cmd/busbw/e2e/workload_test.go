@@ -1,0 +1,102 @@
+//go:build linux && cgo
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"busbw/cmd/busbw/clitest"
+)
+
+// loggedCalls returns the lines with which one GPU creates a communicator, and makes some calls on it.
+func loggedCalls(ranks, nodes int, op string, count, datatype, calls int) string {
+	const start = "train0:70:70 [0] NCCL INFO "
+	comm := fmt.Sprintf("0x%d0%d", ranks, nodes)
+	return fmt.Sprintf("%scomm %s rank 0 nRanks %d nNodes %d localRanks %d localRank 0 MNNVL 0\n", start, comm, ranks, nodes, ranks/nodes) +
+		strings.Repeat(fmt.Sprintf("%s%s: opCount 0 sendbuff 0x1 recvbuff 0x2 count %d datatype %d op 0 root 0 comm %s [nranks=%d] stream 0x3\n",
+			start, op, count, datatype, comm, ranks), calls)
+}
+
+// jobDirectory returns a function that runs busbw beside the directory logs, with the variables of that log still exported.
+func jobDirectory(t *testing.T, log string) (dir string, busbw func(want int, args string) string) {
+	dir = t.TempDir()
+	clitest.WriteFile(t, filepath.Join(dir, "logs", "nccl.train0.70.log"), log)
+	return dir, func(want int, args string) string {
+		t.Helper()
+		cmd, out, errs := clitest.Command(t, strings.Fields(args)...)
+		cmd.Dir = dir
+		cmd.Env = append(cmd.Env, "NCCL_DEBUG=INFO", "NCCL_DEBUG_SUBSYS=INIT,COLL", "NCCL_DEBUG_FILE="+dir+"/logs/nccl.%h.%p.log", "COLUMNS=200")
+		if status := clitest.ExitCode(cmd.Run()); status != want {
+			t.Fatalf("%s: exit status %d, expected %d\n%s%s", args, status, want, out, errs)
+		}
+		t.Logf("$ busbw %s\n%s%s", args, errs, out)
+		return out.String() + errs.String()
+	}
+}
+
+func TestWorkloadIsRefusedBeforeAnyLaunch(t *testing.T) {
+	t.Parallel()
+	dir, busbw := jobDirectory(t, loggedCalls(16, 2, "AllReduce", 1<<28, 7, 5))
+	clitest.WriteFile(t, filepath.Join(dir, "plain.log"), loggedCalls(16, 2, "AllReduce", 1, 7, 0))
+	for _, c := range []struct {
+		args   string
+		status int
+		want   string
+	}{
+		{"run --workload logs --local 1x2", exitUsage, "need 2 nodes with 8 GPUs"},
+		{"sweep --workload logs --local 1x2 --env NCCL_PROTO=LL", exitUsage, "need 2 nodes with 8 GPUs"},
+		{"run --workload logs --sizes 1M --split DIV2", exitUsage, "omit --sizes, --split"},
+		{"sweep --workload logs --engine native --env NCCL_ALGO=Ring", exitUsage, "omit --engine native"},
+		{"run --workload logs --inplace both", exitUsage, "--inplace"},
+		{"run --workload plain.log", 1, "NCCL_DEBUG_SUBSYS=INIT,COLL"},
+	} {
+		if said := busbw(c.status, c.args); !strings.Contains(said, c.want) {
+			t.Errorf("%s: expected %q", c.args, c.want)
+		}
+	}
+}
+
+func TestWorkloadOnNCCL(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a run and a sweep")
+	}
+	t.Parallel()
+	if !onNCCL(t, "FAKECUDA_MEM=256") {
+		return
+	}
+	dir, busbw := jobDirectory(t, loggedCalls(2, 1, "AllReduce", 1001, 4, 40)+loggedCalls(3, 2, "AllGather", 7, 9, 30)+
+		loggedCalls(4, 2, "AllReduce", 1<<28, 7, 2)+loggedCalls(4, 2, "Broadcast", 1<<27, 7, 1)+loggedCalls(2, 2, "Send", 1<<20, 7, 9))
+	said := busbw(exitOK, "run --workload logs --local 2x2 -n 2")
+	var got []string
+	for _, r := range clitest.Results(t, dir) {
+		got = append(got, fmt.Sprint(r.Op, " ", r.Dtype, " ", r.Bytes, r.Groups, r.Ranks, r.Logged.Calls, *r.Wrong, " ", r.Mode))
+	}
+	want := []string{"all_gather bfloat16 42 1 3 30 0 pipelined", "all_reduce int64 8008 2 2 40 0 pipelined"}
+	if !slices.Equal(got, want) || !strings.Contains(said, "of the logged collectives'") || !strings.Contains(said, "79 % in cases without") {
+		t.Errorf("measured %q, expected %q", got, want)
+	}
+
+	const sweep = "sweep --workload logs --local 2x2 -n 2 --env NCCL_PROTO=LL --launches 2 --aa 0 --output sweep"
+	busbw(exitOK, sweep)
+	if files, err := os.ReadDir(filepath.Join(dir, "logs")); err != nil || len(files) != 1 {
+		t.Errorf("the ranks wrote among the logs: %v, %v", files, err)
+	}
+	busbw(exitOK, "sweep --resume sweep --workload logs")
+	clitest.WriteFile(t, filepath.Join(dir, "other.log"), loggedCalls(2, 1, "AllReduce", 1001, 4, 40))
+	busbw(exitUsage, "sweep --resume sweep --workload other.log")
+	variant, _ := filepath.Glob(filepath.Join(dir, "sweep", "01-*"))
+	for _, path := range append(variant, filepath.Join(dir, "logs")) {
+		if err := os.RemoveAll(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	busbw(exitOK, "sweep --resume sweep")
+	if said := busbw(exitOK, "report sweep"); !strings.Contains(said, "all 4 launches") || !strings.Contains(said, "calls × time") {
+		t.Error("the resumed sweep is not complete, or has lost its weights")
+	}
+}
