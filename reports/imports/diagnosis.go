@@ -162,7 +162,7 @@ func explainFailure(c *conclusion.Conclusion, differences, causes []record.Findi
 	cause := firstOf(slices.Concat(differences, withoutTried(causes, tried)))
 	if cause.Got != "" {
 		c.Behind = cause.Got
-		if cause.Rank < record.Guess {
+		if cause.Rank < record.Guess && cause.Rank != record.OwnError {
 			c.Propose(conclusion.StepFailedJob, cause.Remedy)
 		}
 		guess := cmp.Or(cause.Remedy, nccllog.UnknownRemedy(""))

@@ -21,7 +21,7 @@ type Cause struct {
 
 	pattern *lazyregexp.Pattern // its first non-empty group is the subject
 	state   string              // of the finding
-	isGuess bool
+	rank    record.CauseRank    // of a guess
 }
 
 // Fatal reports whether the message means that a job failed.
@@ -44,14 +44,12 @@ func (c *Cause) Advise(f *record.Finding) { f.Remedy, f.Retry, f.Rank = c.Remedy
 // Rank says how well the message explains a failure.
 func (c *Cause) Rank() record.CauseRank {
 	switch {
-	case c.isGuess:
-		return record.Guess
 	case c.Fatal() && c.ID == findingid.PeerLost:
 		return record.LostPeer
 	case c.Fatal() && c.ID == findingid.Hang:
 		return record.Clue
 	}
-	return record.KnownCause
+	return c.rank
 }
 
 const (

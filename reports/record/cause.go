@@ -12,6 +12,7 @@ type CauseRank int
 const (
 	KnownCause CauseRank = iota // a fatal message whose cause is known, or a failed check
 	ShownCause                  // what else a log shows to be wrong, such as an address that no other node can reach
+	OwnError                    // an error of unknown cause that does not follow from another node
 	LostPeer                    // it says only where to look
 	Clue                        // a timeout, a warning of unknown cause, or a difference that healthy nodes have too
 	Guess

@@ -45,6 +45,8 @@ var failureMessages = []struct {
 	{"Test HIP failure", failRuntime, ""},
 	{"Memory access fault by GPU", failGPUFault, ""},
 	{"Test NCCL failure", failNCCL, ""},
+	{"'unhandled cuda error", failNCCL, ""}, // any program that quotes NCCL's result code
+	{"'unhandled system error", failNCCL, ""},
 	{"Test timeout", failTimeout, ""},
 	{"Test failure", failTest, ""},
 	{"Invalid number of GPUs", failGPUCount, ""},
@@ -75,6 +77,7 @@ type failures struct {
 	fromLauncher bool      // first is the launcher's, so a message of the test replaces it
 	cancelled    bool      // Slurm stopped the current test before that had reported an error
 	fatal        string    // like first, but no launch survives it, and it belongs to one test even if lines have labels
+	crashedIn    string    // the library or program in which the first backtrace ends
 	messages     []failure // those of the test itself, in order
 
 	exit        nccllog.Exit
@@ -98,6 +101,9 @@ var (
 	// "srun: error: n1: task 3: Killed", "… rank 3 with PID 9 on node n1 exited", "Node failure on n1" and "[n1:9] Signal: …"
 	launchersHost = lazyregexp.New(`srun: error: ([\w.-]+): tasks? | on node ([\w.-]+) exited|Node failure on ([\w.-]+)` +
 		`|^\[([\w.-]+):\d+[\]:]`)
+	// A frame of glibc's backtraces, as Open MPI and UCX print them. The innermost ones are the signal handler's and the C library's.
+	stackFrame   = lazyregexp.New(`\d\]? +\S*/([\w.+-]{1,80})(?:\(\S*\))? ?\[0x`)
+	handlerFrame = lazyregexp.New(`^lib(?:c|pthread|ucs)[.-]`)
 )
 
 // namesFailedProgram reports whether a line is a message of the shell or the loader, which looks like the test's command.
@@ -115,6 +121,11 @@ func (s *Reader) parseFailure(t []byte) bool {
 	s.NCCL.Observe(t, s.LineNo)
 	if f.exit.Parse(t) {
 		return true
+	}
+	if f.crashedIn == "" && f.fatal != "" {
+		if m := stackFrame.FindSubmatch(t); m != nil && !handlerFrame.Match(m[1]) {
+			f.crashedIn = string(m[1])
+		}
 	}
 	for _, message := range failureMessages {
 		if !contains(t, message.text) || message.kind == failConnect && nccllog.IsFailedAttempt(string(t)) {
@@ -287,6 +298,9 @@ func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun
 			log.Guess(cmp.Or(nccllog.Host(fatal.Text), f.firstHost()), fatal.Text).Advise(&found)
 			found.Evidence = append(found.Evidence, fatal.Evidence(file))
 			haveFatal = false
+		case k.kind == failSegv && f.crashedIn != "":
+			found.Remedy = "the crash is in " + f.crashedIn + ": check with ldd that the job loads the libraries that it was built for, " +
+				"and try a recent release; then " + nccllog.UnknownRemedy(k.host)
 		case k.kind == failNCCL:
 			log.Guess(f.firstHost(), k.text).Advise(&found)
 		case k.kind == f.kinds[0].kind: // later failures follow from the first
