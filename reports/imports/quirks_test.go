@@ -56,7 +56,7 @@ func TestEditedLogs(t *testing.T) {
 		{"dies in a row", head + "8 2 float sum -1 ash: Test CUDA failure x.cu:1 'system not yet initialized' (802) too\n",
 			"fabric manager", true},
 		{"dies in a bare row", "8 2 float sum -1 ash: Test CUDA failure x.cu:1 'out of memory' again\n", "out of memory", true},
-		{"NCCL's cause", "NCCL WARN no room\nash: Test NCCL failure x.cu:1 'invalid usage'\n", "closest message: NCCL WARN no room", true},
+		{"NCCL's cause", "NCCL WARN no room\nash: Test NCCL failure x.cu:1 'invalid usage'\n", "closest message: no room", true},
 		{"each its own end", head + "Test timeout\nall_reduce_perf -b 8\n" + head, "1 test FAILED; 1 test hung", true},
 		{"rows left out", banner + head + "[...]\n", "no complete row", true},
 		{"hang, then a run", banner + ranks + head + strings.Replace(banner, " 8 ", " 64 ", 1) + ranks + head + fast,

@@ -2,7 +2,6 @@ package nccllog
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 
 	"busbw/reports/findingid"
@@ -23,7 +22,7 @@ func (l *Log) parseHint(line []byte, number int) {
 		return
 	}
 	if bytes.Contains(line, []byte(initComplete)) {
-		l.job.initialized, l.initialized = true, true
+		l.initialized = true
 		l.noteCommunicatorID(line)
 		return
 	}
@@ -36,7 +35,6 @@ func (l *Log) parseHint(line []byte, number int) {
 			what := a.Iface + ": " + a.Addr.String() + ": " + problem
 			h := hint{quote(line, number), cause(findingid.Interface, record.Fail, nil, what, SelectInterface), IsBootstrap(text)}
 			l.addHint(h)
-			l.job.badAddress = cmp.Or(l.job.badAddress, h)
 		}
 	}
 	if d, ok := Diagnose(text); ok && d.Verdict != record.Pass {
@@ -73,18 +71,4 @@ func (l *Log) hintFindings(file string, singleNode bool) (findings []record.Find
 // spansNodes reports whether a job of the log is known to have run on several nodes.
 func (l *Log) spansNodes() bool {
 	return l.nodes > 1 || len(l.job.setups) > 1 || slices.ContainsFunc(l.tests, func(t ncclpath.Test) bool { return t.Nodes > 1 })
-}
-
-// HangCause returns what the lines of the current job suggest as the reason for which it never began, or nil.
-func (l *Log) HangCause(severalNodes bool) (*Cause, record.CauseRank) {
-	if c := l.job.cause; c != nil {
-		return c, c.Rank()
-	}
-	if f, ok := otherNetworkFinding(l.job.networks.Differences()); ok && severalNodes {
-		return cause(f.ID, record.Fail, nil, "on "+f.Subject+", "+f.Got, f.Remedy), f.Rank
-	}
-	if h := l.job.badAddress; severalNodes && !(h.bootstrap && l.job.initialized) {
-		return h.cause, record.ShownCause
-	}
-	return nil, record.Guess
 }

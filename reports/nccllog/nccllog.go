@@ -220,7 +220,6 @@ func (l *Log) diagnose(line []byte, number int) Diagnosis {
 	if isBetter {
 		l.cause, l.causeQuote, l.causeSurvived = &d, quote(line, number), false
 	}
-	l.job.cause = cmp.Or(l.job.cause, d.Cause)
 	return d
 }
 
@@ -331,15 +330,6 @@ func (l *Log) SetHasRows() { l.hasRows = true }
 
 // FailedCompletion returns the first warning about a failed RDMA work request, or "".
 func (l *Log) FailedCompletion() string { return l.completion.Text }
-
-// FirstCause returns the first known cause of a failure and the line that shows it. A cause that the job survived
-// does not explain a failure after a later warning.
-func (l *Log) FirstCause() (d Diagnosis, line Quote, ok bool) {
-	if l.cause == nil || l.causeSurvived && l.ending.lastWarning.Line > l.causeQuote.Line {
-		return Diagnosis{}, Quote{}, false
-	}
-	return *l.cause, l.causeQuote, true
-}
 
 // channelsVia returns the number of channels that use a transport.
 func (l *Log) channelsVia(transport ncclpath.Transport) (count int) {

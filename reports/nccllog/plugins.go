@@ -27,10 +27,6 @@ type job struct {
 	networks        ncclpath.HostNetworks
 	setups          hostSetups
 	driver          string // CUDA's version code
-
-	cause       *Cause // the first fatal one
-	badAddress  hint   // the first
-	initialized bool
 }
 
 // A communicator is what NCCL logs of one, whichever algorithms it uses later (src/init.cc).

@@ -206,12 +206,11 @@ func (j *Job) Report(s *parser.Sink) {
 	if f, ok := j.NCCL.FaultFinding(s.Name); ok {
 		s.Findings = append(s.Findings, f)
 	}
-	s.Findings = append(s.Findings, j.failures.findings(s.Name, j.NCCL, s.Runs)...)
-	if f, ok := j.NCCL.FailureFinding(s.Name); ok {
-		if !slices.ContainsFunc(s.Findings, func(o record.Finding) bool { return o.Verdict == record.Fail && o.Rank <= f.Rank }) {
-			s.Findings = append(s.Findings, f)
-		}
+	reports := j.failures.findings(s.Name, j.NCCL, s.Runs)
+	if f, ok := j.NCCL.FailureFinding(s.Name); ok && addsCause(f, slices.Concat(s.Findings, reports), s.Runs) {
+		s.Findings = append(s.Findings, f)
 	}
+	s.Findings = append(s.Findings, reports...)
 	hasFailed := record.Worst(s.Findings) == record.Fail || slices.ContainsFunc(sliceutil.Pointers(s.Runs), (*parser.TestRun).Bad)
 	j.Parts = j.NCCL.Parts(s.Name, hasFailed, singleNode(s.Runs))
 	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs), s.Findings...)...)
@@ -246,19 +245,24 @@ func (f *failures) firstHost() string {
 	return cmp.Or(sliceutil.Map(f.kinds, func(k failure) string { return k.host })...)
 }
 
-// isVague reports whether a failure says only that something went wrong.
-func (k failure) isVague() bool {
-	return k.kind == failRuntime || k.kind == failNCCL || k.kind == failTest || k.kind == failLauncher
+// addsCause reports whether f explains a failure better than the others, or with another line if all are guesses.
+func addsCause(f record.Finding, others []record.Finding, runs []parser.TestRun) bool {
+	if f.Rank == record.Guess && hasWrongData(runs) && len(others) > 0 { // the launcher only repeats the exit status
+		return false
+	}
+	return !slices.ContainsFunc(others, func(o record.Finding) bool {
+		isAsGood := o.Rank <= f.Rank && o.Rank < record.Guess || len(o.Evidence) > 0 && o.Evidence[0].From == f.Evidence[0].From
+		return o.Verdict == record.Fail && isAsGood
+	})
 }
 
-// findings returns one finding per kind of failure. An error code of NCCL or a launcher reveals little, so the first
-// such failure is explained by the first known cause in the log, or else by the fatal warning.
+func hasWrongData(runs []parser.TestRun) bool {
+	return slices.ContainsFunc(runs, func(w parser.TestRun) bool { return w.Failed })
+}
+
+// findings returns one finding per kind of failure.
 func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun) (findings []record.Finding) {
-	hasWrongData := slices.ContainsFunc(runs, func(w parser.TestRun) bool { return w.Failed })
 	wasRunning := len(runs) > 0 && runs[len(runs)-1].Rows > 0
-	cause, causeLine, haveCause := log.FirstCause()
-	fatal, haveFatal := log.FatalError()
-	haveFatal = haveFatal && !haveCause && log.FailedCompletion() == ""
 	for _, k := range f.kinds {
 		if k.kind == failRegistration {
 			continue // package perftest reports it
@@ -273,13 +277,11 @@ func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun
 		if k.kind == failSegv {
 			found.Got += "; this crash may follow from an earlier error"
 		}
-		isVague := k.isVague()
 		own, known := nccllog.Diagnose(k.text)
 		switch {
 		case known && own.Fatal():
 			found.Got = own.What + ": " + found.Got
 			own.Advise(&found)
-			haveCause = haveCause && own.What != cause.What
 		case k.remedy != "":
 			found.Rank = record.KnownCause
 		case k.kind == failLauncher && nccllog.IsCancellation(k.text):
@@ -287,18 +289,9 @@ func (f *failures) findings(file string, log *nccllog.Log, runs []parser.TestRun
 			if wasRunning { // otherwise it says only how a hang ended
 				found.Rank = record.KnownCause
 			}
-		case hasWrongData && (k.kind == failTest || k.kind == failLauncher) && !haveCause: // it only repeats the exit status
-		case isVague && haveCause:
-			found.Got = cause.What + ": " + found.Got
-			cause.Advise(&found)
-			found.Evidence = append(found.Evidence, causeLine.Evidence(file))
-			haveCause = false
-		case isVague && haveFatal && !slices.ContainsFunc(f.kinds, func(other failure) bool { return other.line == fatal.Line }):
-			found.Got += "; the closest message: " + fatal.Text
-			log.Guess(cmp.Or(nccllog.Host(fatal.Text), f.firstHost()), fatal.Text).Advise(&found)
-			found.Evidence = append(found.Evidence, fatal.Evidence(file))
-			haveFatal = false
+		case hasWrongData(runs) && (k.kind == failTest || k.kind == failLauncher): // it only repeats the exit status
 		case k.kind == failSegv && f.crashedIn != "":
+			found.Rank = record.Clue
 			found.Remedy = "the crash is in " + f.crashedIn + ": check with ldd that the job loads the libraries that it was built for, " +
 				"and try a recent release; then " + nccllog.UnknownRemedy(k.host)
 		case k.kind == failNCCL:

@@ -277,11 +277,10 @@ const hung = "header but no rows: the first collective never finished, or the jo
 // resolveState determines how the run ended, and why.
 func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	failure := cmp.Or(s.failures.first, blk.err, s.NCCL.FailedCompletion())
-	cause, rank := s.NCCL.HangCause(len(w.Hosts) > 1)
 	w.Rank = record.Guess
 	// A run that hangs in its first size leaves the beginning of one row.
 	isUnreadable := len(blk.rows) == 0 && blk.skippedRows > 0 &&
-		(blk.closed() || blk.skippedRows > blk.runs() && failure == "" && cause == nil)
+		(blk.closed() || blk.skippedRows > blk.runs() && failure == "")
 	w.Unfinished = blk.unfinished
 	switch {
 	case blk.busbwFailure() != "": // up to 0.13, busbw printed a summary all the same
@@ -310,9 +309,6 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	case w.Beside > 1:
 		w.State = parser.NoSummary
 		w.Notes = append(w.Notes, "the text has none of its rows")
-	case cause != nil:
-		w.Fail(parser.Hang, hung+"; "+cause.What, cause.Remedy)
-		w.Rank, w.Retry = rank, cause.Retry
 	case len(w.Hosts) > 1:
 		w.Fail(parser.Hang, hung, record.SuspectNetwork)
 	default:
