@@ -68,11 +68,13 @@ func TestLayersClaimNoMoreThanTheLogShows(t *testing.T) {
 		"a crash of the program": {logs{crash("train", "libany.so.2")}, "in train", "libany"},
 		"a crash after a warning": {
 			logs{jobOn("a").warns("any text").text + crash("libany.so.2") + "srun: error: a: task 0: Exited\n"}, "in libany.so.2", "NCCL_DEBUG"},
-		"only a result code":   {logs{jobOn("a").hangs() + "NCCL failure a.cu:1 'unhandled system error'\n"}, "/dev/shm", "P2P"},
-		"a kernel's fault":     {logs{errorOn("a", "transport/p2p.cc", "Cuda failure 'an illegal instruction'")}, "selftest", "P2P"},
-		"a setting that is on": {logs{two.with("NCCL_P2P_DISABLE", "1").text + inP2P}, "ACS", "try NCCL_P2P_DISABLE"},
-		"evidence comes first": {logs{two.info("Bootstrap : Using docker0:172.17.0.1<0>").text + inP2P}, "reachable interface", "ACS"},
-		"a job that went on":   {logs{inP2P + two.runs(100)}, "", "ACS"},
+		"only a warning":         {logs{"a:1:1 [0] transport/shm.cc:1 NCCL WARN any text\n"}, "if the job failed", "NCCL_DEBUG"},
+		"a warning of a network": {logs{"a:1:1 [0] misc/ibvwrap.cc:1 NCCL WARN any text\n"}, "", "RDMA"},
+		"only a result code":     {logs{jobOn("a").hangs() + "NCCL failure a.cu:1 'unhandled system error'\n"}, "/dev/shm", "P2P"},
+		"a kernel's fault":       {logs{errorOn("a", "transport/p2p.cc", "Cuda failure 'an illegal instruction'")}, "selftest", "P2P"},
+		"a setting that is on":   {logs{two.with("NCCL_P2P_DISABLE", "1").text + inP2P}, "ACS", "try NCCL_P2P_DISABLE"},
+		"evidence comes first":   {logs{two.info("Bootstrap : Using docker0:172.17.0.1<0>").text + inP2P}, "reachable interface", "ACS"},
+		"a job that went on":     {logs{inP2P + two.runs(100)}, "", "ACS"},
 		"ranks that disagree": {
 			logs{errorOn("a", "bootstrap.cc", "Message truncated : received 8 bytes instead of 4")}, "the same NCCL", "IFNAME"},
 	} {

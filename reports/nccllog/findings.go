@@ -159,8 +159,8 @@ func (l *Log) warningFindings(file string, singleNode bool, reported []record.Fi
 			if excuse := l.excuse(w.cause, singleNode); excuse != "" {
 				f.Verdict, f.Got, f.Remedy = record.NA, f.Got+excuse, ""
 			}
-		} else if !l.hasRows && !l.initialized && layerOf(w.Text).name != "" {
-			f.Remedy = l.Guess(Host(w.Text), w.Text).Remedy
+		} else if !l.hasRows && !l.initialized {
+			f.Remedy = l.WarningRemedy(Host(w.Text), w.Text)
 		}
 		findings = append(findings, f)
 	}

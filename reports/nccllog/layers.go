@@ -90,3 +90,11 @@ func (l *Log) Guess(host, message string) *Cause {
 	}
 	return c
 }
+
+// WarningRemedy is Guess for a warning that is not known to have ended a job, or "". Healthy jobs warn of networks that they only try.
+func (l *Log) WarningRemedy(host, warning string) string {
+	if !layerOf(warning).isLocal {
+		return ""
+	}
+	return "if the job failed, " + l.Guess(host, warning).Remedy
+}

@@ -214,6 +214,9 @@ func (j *Job) messageFinding(node, line string, verdict record.Verdict, found []
 	f := record.Finding{ID: findingid.NCCLMessage, Node: node, Subject: "NCCL", Verdict: verdict,
 		Got: "warning of unknown cause", Want: "no such message", Remedy: guess.Remedy, Retry: guess.Retry,
 		Evidence: []record.Evidence{{From: "NCCL", Value: section.Shorten(line)}}}
+	if verdict != record.Fail {
+		f.Remedy = cmp.Or(j.NCCL.WarningRemedy(node, line), nccllog.UnknownRemedy(node))
+	}
 	d, ok := nccllog.Diagnose(line)
 	if c, isCompletion := nccllog.ParseCompletion(line); isCompletion && c.Failed() {
 		d.Cause, ok = j.NCCL.Explain(c), true
