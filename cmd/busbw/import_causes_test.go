@@ -48,10 +48,10 @@ func TestAHostWithAnotherPluginExplainsAHang(t *testing.T) {
 		messages []string
 		want     string
 	}{
-		{[]string{own, plugin}, "on n0,"},
-		{[]string{plugin, own}, "on n1,"},
-		{[]string{own, own, plugin}, "on n2,"},
-		{[]string{own, "Using network Socket"}, "on n1,"},
+		{[]string{own, plugin}, "n0: NCCL"},
+		{[]string{plugin, own}, "n1: NCCL"},
+		{[]string{own, own, plugin}, "n2: NCCL"},
+		{[]string{own, "Using network Socket"}, "n1: NCCL"},
 		{[]string{plugin, plugin, ""}, ""},
 		{[]string{own, own + " [repeated 7x across cluster]", own + "n1:5:9 [0]"}, ""},
 		{[]string{own, "Using network Socket|" + own}, ""},
