@@ -75,6 +75,7 @@ func TestLayersClaimNoMoreThanTheLogShows(t *testing.T) {
 		"a setting that is on":   {logs{two.with("NCCL_P2P_DISABLE", "1").text + inP2P}, "ACS", "try NCCL_P2P_DISABLE"},
 		"evidence comes first":   {logs{two.info("Bootstrap : Using docker0:172.17.0.1<0>").text + inP2P}, "reachable interface", "ACS"},
 		"a job that went on":     {logs{inP2P + two.runs(100)}, "", "ACS"},
+		"sizes that disagree":    {logs{errorOn("a", "transport/net_ib.cc", "collective mismatch error, local size 8")}, "the same NCCL", "GID"},
 		"ranks that disagree": {
 			logs{errorOn("a", "bootstrap.cc", "Message truncated : received 8 bytes instead of 4")}, "the same NCCL", "IFNAME"},
 	} {

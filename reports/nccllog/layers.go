@@ -29,7 +29,7 @@ var layers = []layer{
 	{lazyregexp.New(`\bgraph/(?:xml|topo|paths|search|rings|connect)\.|\bXML `), "NCCL's topology detection",
 		"unset NCCL_TOPO_FILE and NCCL_GRAPH_FILE, which nccl.conf or an old network plugin may set; " +
 			"check that /sys shows the GPUs' PCI devices; " + recentNCCL, Setting{}, true},
-	{lazyregexp.New(`[Mm]essage truncated|\bmismatch (?:error|in) `), "a comparison between ranks",
+	{lazyregexp.New(`[Mm]essage truncated|\bmismatch (?:error|in)\b`), "a comparison between ranks",
 		"give all ranks the same NCCL and NCCL_ variables, and compare their calls (NCCL_DEBUG_SUBSYS=COLL logs them)", Setting{}, false},
 	{lazyregexp.New(`\b(?:nvls|multicast)\.cc`), "multicast over the NVSwitches",
 		"check the fabric manager", Setting{"NCCL_NVLS_ENABLE", "0"}, true},
