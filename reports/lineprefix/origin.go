@@ -40,5 +40,8 @@ func ParseOrigin(head []byte, likelyHost string) Origin {
 
 // cutID removes a colon and a number from the end of t.
 func cutID(t []byte) (rest []byte, ok bool) {
-	return bytes.CutSuffix(bytes.TrimRight(t, "0123456789"), []byte(":"))
+	for len(t) > 0 && isDigit(t[len(t)-1]) { // TrimRight would build its set again for each line of a log
+		t = t[:len(t)-1]
+	}
+	return bytes.CutSuffix(t, []byte(":"))
 }
