@@ -123,6 +123,9 @@ func (l *Log) Parse(line []byte, number int) (rest []byte) {
 		l.parseWarning(own, message, origin.Process, number)
 		l.parseLibfabricError(message)
 	case levelInfo, levelNotice:
+		if isCall(message) {
+			break
+		}
 		l.followProcess(own, message, origin.Process, number)
 		if !l.parseInfo(message, number) {
 			l.parseHint(own, number)
