@@ -147,6 +147,8 @@ type workload struct {
 
 	unproven bool // in a sweep: no launch of it has worked, so a hang in the first case ends the launch
 
+	unusable *unusableSeries // nil, except for the variants in a sweep of a job's workload
+
 	minGBps float64
 	skipped string             // the scopes that the user asked for in vain, and why
 	omitted []ncclenv.Variable // left out of new records, because the resumed ones lack them
@@ -324,13 +326,14 @@ func (l *launcher) measureLaunch(
 					show.advance()
 					continue
 				}
-				res, err := b.Measure(ctx, c)
+				res, err := w.unusable.measure(ctx, b, c)
 				err = withHangHint(markHang(&res, err))
 				hopeless := w.unproven && len(got) == 0 && isHang(err) || errors.As(err, new(*bench.UnreachedError))
-				mayGoOn := c.OnNCCL() && ctx.Err() == nil && hung < maxNCCLFailures && !hopeless
+				mayGoOn := c.OnNCCL() && ctx.Err() == nil && (hung < maxNCCLFailures || w.unusable.explains(err)) && !hopeless
 				lost = err != nil && mayGoOn && !l.lostWorker(ctx, err)
 				if lost {
 					res.Error, res.ErrorCause, res.Seconds = err.Error(), launch.KnownCause(err), nil
+					w.unusable.add(res, err)
 				} else if err != nil {
 					return caseError(c, err)
 				}

@@ -382,6 +382,9 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 	}
 	s.known.Restore(own) // keep auto's choices for this variant, not those of the previous one
 	w.unproven = !hasSoundLaunch(own)
+	if w.req.Workload != nil && x.variant != 0 {
+		w.unusable = newUnusableSeries(own)
+	}
 	file := s.files[x.file]
 	kept := file.partOf(x.launch)
 	got, err := s.launcher.measureLaunch(ctx, w, x.launch, kept, quiet)

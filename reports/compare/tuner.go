@@ -319,7 +319,7 @@ func winningChoice(b *Band, trials []Trial, base *record.Result) tunerChoice {
 	}
 	available := 0 // a tuner cannot add channels to those that the communicator has
 	for i := range trials[0].Results {
-		if r := &trials[0].Results[i]; r.Scope == base.Scope {
+		if r := &trials[0].Results[i]; r.Scope == base.Scope && r.GroupShape() == base.GroupShape() {
 			available = max(available, loggedChannels(r))
 		}
 	}

@@ -92,6 +92,11 @@ func TestAdviceForAWorkload(t *testing.T) {
 	const buffer, proto = "NCCL_BUFFSIZE", "NCCL_PROTO"
 	ms := func(times ...float64) []float64 { return times }
 	asHalf := func(r *record.Result) { r.Dtype = "half" }
+	failsWithLL := func(r *record.Result) {
+		if r.Op = "all_gather"; r.Config[proto] == "LL" {
+			r.Error, r.Seconds = "no algorithm", nil
+		}
+	}
 	mixed := []jobCase{{100, 15, ms(45, 10, 55), nil}, {400, 15, ms(45, 10, 55), nil}, {1600, 15, ms(45, 10, 55), nil},
 		{6400, 40, ms(200, 250, 60), nil}}
 	one := []jobCase{{100, 10, ms(10, 5), nil}}
@@ -115,6 +120,8 @@ func TestAdviceForAWorkload(t *testing.T) {
 			"allreduce,120,180,ring,ll128,0,2,16"},
 		"a rule would harm another type": {madeUpJob{variable: proto, cases: []jobCase{{100, 9, ms(10, 5), nil}, {120, 9, ms(10, 16), asHalf}}},
 			"none"},
+		"a setting for one operation": {madeUpJob{variable: proto, cases: []jobCase{one[0], {100, 9, ms(10, 1), failsWithLL}}},
+			"allreduce,100,150,ring,ll,0,2,16"},
 		"9 % in sends":            {madeUpJob{variable: buffer, cases: one, send: 0.09}, "1"},
 		"11 % in sends":           {madeUpJob{variable: buffer, cases: one, send: 0.11}, "none"},
 		"11 % in sends, and file": {madeUpJob{variable: proto, cases: one, send: 0.11}, "allreduce,100,150,ring,ll,0,2,16"},

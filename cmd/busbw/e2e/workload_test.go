@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/store"
 )
 
 // loggedCalls returns the lines with which one GPU creates a communicator, and makes some calls on it.
@@ -98,5 +99,37 @@ func TestWorkloadOnNCCL(t *testing.T) {
 	busbw(exitOK, "sweep --resume sweep")
 	if said := busbw(exitOK, "report sweep"); !strings.Contains(said, "all 4 launches") || !strings.Contains(said, "calls × time") {
 		t.Error("the resumed sweep is not complete, or has lost its weights")
+	}
+}
+
+// NCCL fails four of the job's five series with NCCL_ALGO=Tree. Each costs a restart in two launches, and the fifth is always measured.
+func TestWorkloadWithASettingForSomeOperations(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a sweep with restarts")
+	}
+	t.Parallel()
+	if !onNCCL(t, "FAKENCCL_VERSION=22605") {
+		return
+	}
+	log := loggedCalls(2, 1, "AllReduce", 1024, 7, 9) + loggedCalls(2, 1, "AllGather", 4096, 9, 9)
+	for _, datatype := range []int{2, 4, 7, 9} {
+		log += loggedCalls(2, 1, "AllGather", 1024, datatype, 9)
+	}
+	dir, busbw := jobDirectory(t, log)
+	busbw(exitOK, "sweep --workload logs --local 1x2 -n 2 --env NCCL_ALGO=Tree --launches 4 --aa 0 --output sweep")
+	results, _, err := store.ReadFile(filepath.Join(dir, "sweep", "01-ALGO=Tree.jsonl.zst"))
+	var measured, failed, untried int
+	for _, r := range results {
+		switch {
+		case r.Error == "":
+			measured++
+		case r.Ended.IsZero():
+			untried++
+		default:
+			failed++
+		}
+	}
+	if err != nil || measured != 4 || failed != 2*4 || untried != 4*5-2*4 {
+		t.Errorf("%d cases were measured, %d failed and %d were not tried (%v); expected 4, 8 and 12", measured, failed, untried, err)
 	}
 }
