@@ -22,7 +22,7 @@ func (c *Conclusion) setWorkload(measurements []record.Measurement) {
 	isOfRun := func(m record.Measurement) bool {
 		return m.Logged != nil && m.Verb == record.RunVerb && m.Run == measurements[0].Run
 	}
-	if !sliceutil.All(measurements, isOfRun) {
+	if len(measurements) == 0 || !sliceutil.All(measurements, isOfRun) {
 		return
 	}
 	if speed := LargestTimes(measurements); speed != "" {
