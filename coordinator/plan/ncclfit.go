@@ -30,6 +30,10 @@ type ncclFit struct {
 	assumed    []string
 	skipped    []string
 
+	// Each prediction needs these, so they are derived from the points only once.
+	byRun   [][]ncclPoint
+	erratic map[collectives.Op]sizeRange
+
 	guessed      [linkCount]bool // the line rate is not stated
 	hasPairTests bool
 	hasOtherHost bool             // than the design that was measured
@@ -195,6 +199,7 @@ func (f *ncclFit) fit(results []record.Result, layout *Cluster) error {
 	f.fitLikeliest()
 	f.fitWithinPorts()
 	f.setResiduals()
+	f.erratic = erraticSizes(f.byRun)
 	lineRates.GPU, f.lineRates = f.system.GPU, lineRates
 	for _, p := range f.points {
 		if p.Ranks == p.Nodes*c.GPUs && p.Seconds < lineRates.LeastTime(p.op, RoundSize(p.op, p.Bytes, p.Ranks), p.Nodes) {
@@ -209,6 +214,7 @@ func (f *ncclFit) setResiduals() {
 	for i := range f.points {
 		f.points[i].residual = f.points[i].residualOn(&f.system)
 	}
+	f.byRun = f.runs()
 }
 
 // appliedTo returns the fit for another design than the measured one. Its rates and constants differ from its description
@@ -328,18 +334,28 @@ func scaled(s ncclmodel.System, x vector) *ncclmodel.System {
 // an average run, or many slow medium sizes would give a rate that the peak exceeds.
 func (f *ncclFit) regress(deviations vector) {
 	const large = 256 << 20
-	points, peaks := slices.Clone(f.points), f.peaks()
-	for _, p := range peaks {
-		if p.Bytes >= large && f.domainsOf(&p) > 2 { // on two, the peak does not determine the network
-			points = append(points, slices.Repeat([]ncclPoint{p}, len(f.points)/len(peaks)/2)...)
+	runs, peaks := f.runs(), f.peaks()
+	curves := sliceutil.Map(runs, func(run []ncclPoint) *ncclmodel.Curve { return run[0].on(&f.system).Curve(run[0].op, run[0].Nodes) })
+	var weights []float64
+	for i, run := range runs {
+		for _, p := range run {
+			weight := 1
+			if p == peaks[i] && p.Bytes >= large && f.domainsOf(&p) > 2 { // on two, the peak does not determine the network
+				weight += len(f.points) / len(peaks) / 2
+			}
+			weights = append(weights, float64(weight))
 		}
 	}
 	var x vector
-	x, f.covariance = robustFit(len(points), deviations, func(x vector, residuals []float64) {
-		s := scaled(f.system, x)
-		for i := range points {
-			residuals[i] = points[i].residualOn(s)
+	x, f.covariance = robustFit(weights, deviations, func(x vector, residuals []float64) []float64 {
+		links := scaled(f.system, x).Links
+		for i, run := range runs {
+			curves[i].SetLinks(links)
+			for _, p := range run {
+				residuals = append(residuals, math.Log(p.Seconds/curves[i].Seconds(RoundSize(p.op, p.Bytes, p.Ranks))))
+			}
 		}
+		return residuals
 	})
 	f.system = *scaled(f.system, x)
 }

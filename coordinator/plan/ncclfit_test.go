@@ -313,3 +313,12 @@ func TestFabricOfAProfile(t *testing.T) {
 		t.Errorf("a renamed profile: %+v, %v", c, err)
 	}
 }
+
+func BenchmarkFitNCCL(b *testing.B) {
+	s := newSample(alpsResults(1, 2, 4, 8, 64, 256), record.NCCLEngine, nil)
+	for b.Loop() {
+		if _, err := fitNCCL(s, nil); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

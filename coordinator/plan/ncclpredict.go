@@ -101,9 +101,9 @@ func (f *ncclFit) predictAlone(op collectives.Op, asked int64, nodes int, g nccl
 
 // noteErraticSizes explains the range of p if the measurements near its size are erratic.
 func (f *ncclFit) noteErraticSizes(p *Prediction, asked int64) {
-	if from, to := f.erraticSizes(p.Op); asked >= from/2 && asked/2 <= to && to > 0 {
+	if r := f.erratic[p.Op]; asked >= r.from/2 && asked/2 <= r.to && r.to > 0 {
 		p.Note = fmt.Sprintf("the measurements of %s are erratic between %s and %s: a larger size took much less time than a smaller; "+
-			"ranges are wide there", p.Op, textfmt.Size(from), textfmt.Size(to))
+			"ranges are wide there", p.Op, textfmt.Size(r.from), textfmt.Size(r.to))
 	}
 }
 
@@ -112,11 +112,10 @@ func (f *ncclFit) noteErraticSizes(p *Prediction, asked int64) {
 func (f *ncclFit) runsLike(op collectives.Op, nodes int) (runs []measuredRun) {
 	m := f.machine
 	inDomain := func(nodes int) bool { return nodes*m.GPUs <= m.NVLink.Domain }
-	like := sliceutil.Filter(f.points, func(p ncclPoint) bool {
-		return p.op == op && p.Ranks == p.Nodes*m.GPUs && inDomain(p.Nodes) == inDomain(nodes)
-	})
-	for _, run := range sliceutil.Runs(like, func(a, b ncclPoint) bool { return a.Nodes == b.Nodes }) {
-		runs = append(runs, run)
+	for _, run := range f.byRun {
+		if p := &run[0]; p.op == op && p.Ranks == p.Nodes*m.GPUs && inDomain(p.Nodes) == inDomain(nodes) {
+			runs = append(runs, run)
+		}
 	}
 	i, same := slices.BinarySearchFunc(runs, nodes, func(r measuredRun, nodes int) int { return cmp.Compare(r[0].Nodes, nodes) })
 	switch {
@@ -202,19 +201,23 @@ func (f *ncclFit) deviation(system ncclmodel.System, p *Prediction, seconds floa
 	return math.Sqrt(max(0, slope.dot(f.covariance.times(slope))))
 }
 
-// erraticSizes returns the range of sizes that took over 1.5 times as long as a larger size, or zeros.
-func (f *ncclFit) erraticSizes(op collectives.Op) (from, to int64) {
-	fastest := math.Inf(1) // of the larger sizes
-	for i, p := range slices.Backward(f.points) {
-		if i+1 < len(f.points) && compareRuns(&p, &f.points[i+1]) != 0 {
-			fastest = math.Inf(1)
+// sizeRange is a range of bytes that includes both ends.
+type sizeRange struct{ from, to int64 }
+
+// erraticSizes returns the range of sizes that took over 1.5 times as long as a larger size, for each operation that has any.
+func erraticSizes(runs [][]ncclPoint) map[collectives.Op]sizeRange {
+	all := map[collectives.Op]sizeRange{}
+	for _, run := range runs {
+		fastest := math.Inf(1) // of the larger sizes
+		for _, p := range slices.Backward(run) {
+			if p.extremes.Low > 1.5*fastest {
+				r := all[p.op]
+				all[p.op] = sizeRange{min(cmp.Or(r.from, p.Bytes), p.Bytes), max(r.to, p.Bytes)}
+			}
+			fastest = min(fastest, p.extremes.High)
 		}
-		if p.op == op && p.extremes.Low > 1.5*fastest {
-			from, to = min(cmp.Or(from, p.Bytes), p.Bytes), max(to, p.Bytes)
-		}
-		fastest = min(fastest, p.extremes.High)
 	}
-	return from, to
+	return all
 }
 
 func (f *ncclFit) extrapolations(p *Prediction, runs []measuredRun) (why []string) {

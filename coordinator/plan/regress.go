@@ -10,10 +10,10 @@ type (
 	matrix [constants]vector
 )
 
-// robustFit returns the x that makes n residuals smallest, and its covariance. Without evidence, each x[i] stays
-// within about deviations[i] of 0. Errors beyond minUncertainty count linearly, not squared, so that an erratic size
-// does not move the fit. The method is Gauss-Newton with iteratively reweighted least squares.
-func robustFit(n int, deviations vector, residuals func(x vector, out []float64)) (x vector, covariance matrix) {
+// robustFit returns the x that makes the residuals smallest, and its covariance. Residual i counts counts[i] times.
+// Without evidence, each x[i] stays within about deviations[i] of 0. Errors beyond minUncertainty count linearly, not squared,
+// so that an erratic size does not move the fit. The method is Gauss-Newton with iteratively reweighted least squares.
+func robustFit(counts []float64, deviations vector, appendResiduals func(x vector, out []float64) []float64) (x vector, covariance matrix) {
 	const (
 		iterations = 200  // reweighting converges slowly where constants can replace each other
 		delta      = 1e-4 // for derivatives
@@ -21,15 +21,16 @@ func robustFit(n int, deviations vector, residuals func(x vector, out []float64)
 		converged  = 2e-3
 	)
 	weight := func(residual, deviation float64) float64 { return 1 / (deviation * math.Hypot(deviation, residual)) }
-	at, moved, slopes := make([]float64, n), make([]float64, n), make([]vector, n)
+	var at, moved []float64
+	slopes := make([]vector, len(counts))
 	for range iterations {
-		residuals(x, at)
+		at = appendResiduals(x, at[:0])
 		var normal matrix
 		var descent vector
 		for j := range x {
 			near := x
 			near[j] += delta
-			residuals(near, moved)
+			moved = appendResiduals(near, moved[:0])
 			for i := range at {
 				slopes[i][j] = (moved[i] - at[i]) / delta
 			}
@@ -37,7 +38,7 @@ func robustFit(n int, deviations vector, residuals func(x vector, out []float64)
 			descent[j] = -normal[j][j] * x[j]
 		}
 		for i, slope := range slopes {
-			w := weight(at[i], minUncertainty)
+			w := counts[i] * weight(at[i], minUncertainty)
 			for j := range x {
 				descent[j] -= w * slope[j] * at[i]
 				for k := range x {

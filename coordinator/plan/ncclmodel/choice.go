@@ -11,7 +11,8 @@ import (
 // the tables of the real NCCL 2.32.3 only for A100 and H100 nodes: not for Blackwell, NVLink racks, SHARP or RCCL. PAT follows 2.30.
 func (s *System) Choose(op collectives.Op, bytes int64, nodes int) Choice {
 	j := s.job(nodes)
-	return j.choose(op, j.candidates(op), bytes).Choice
+	candidates := j.candidates(op)
+	return candidates[j.choose(op, candidates, bytes)].Choice
 }
 
 // candidate is a Choice with NCCL's own estimate of its cost.
@@ -20,9 +21,13 @@ type candidate struct {
 	latency float64 // µs
 	gbps    float64 // algorithm bandwidth
 	share   float64 // gbps as a share of the algorithm's with protocol Simple
+
+	cost    fittedCost // see Curve.time
+	hasCost bool
 }
 
-func (j *job) choose(op collectives.Op, candidates []candidate, bytes int64) *candidate {
+// choose returns the index of the candidate that NCCL picks.
+func (j *job) choose(op collectives.Op, candidates []candidate, bytes int64) int {
 	log2Bytes := bits.Len64(uint64(bytes)) - 1
 	best, least := 0, math.Inf(1)
 	const large = 4 << 20
@@ -42,7 +47,7 @@ func (j *job) choose(op collectives.Op, candidates []candidate, bytes int64) *ca
 			best, least = i, t
 		}
 	}
-	return &candidates[best]
+	return best
 }
 
 // candidates returns what NCCL can run for op.
@@ -55,7 +60,7 @@ func (j *job) candidates(op collectives.Op) []candidate {
 		for p, rate := range gbps {
 			c := Choice{a, Protocol(p)}
 			if rate > 0 && (c.Protocol != LL128 || j.GPU != PCIe) {
-				all = append(all, candidate{c, j.latency(op, c, j.ncclHops(c)), rate, rate / gbps[Simple]})
+				all = append(all, candidate{Choice: c, latency: j.latency(op, c, j.ncclHops(c)), gbps: rate, share: rate / gbps[Simple]})
 			}
 		}
 	}

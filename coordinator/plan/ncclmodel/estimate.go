@@ -2,7 +2,6 @@ package ncclmodel
 
 import (
 	"math"
-	"math/bits"
 
 	"busbw/collectives"
 )
@@ -27,61 +26,8 @@ func (s *System) Estimate(op collectives.Op, bytes int64, nodes int) Estimate {
 	return s.estimate(&p, op, bytes, nodes)
 }
 
-// estimate interpolates between powers of two. NCCL can be faster just above a change of algorithm than below it,
-// at sizes that differ between releases. So the time stays level until the new algorithm catches up.
 func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes int) Estimate {
-	j := s.job(nodes)
-	if j.ranks == 1 {
-		return Estimate{Choice: Choice{Ring, Simple}, Seconds: s.Links.Overhead * 1e-6, Shares: Shares{Latency: 1}}
-	}
-	candidates := j.candidates(op)
-	e := j.time(p, op, j.pick(p, op, candidates, bytes), float64(bytes))
-	if !s.SHARP { // a ring cannot explain the time of a reduction in the switches
-		e.Choice = j.choose(op, candidates, bytes).Choice // what NCCL's log will show
-	}
-	top := min(bits.Len64(uint64(bytes))-1, 61)
-	below, c := 0.0, j.choose(op, candidates, 1)
-	for i := 0; i < top && !j.isTimed(1<<i); i++ {
-		next := j.choose(op, candidates, 2<<i)
-		if next != c || j.isTimed(2<<i) {
-			below = max(below, j.time(p, op, c, math.Ldexp(1, i)).Seconds)
-		}
-		c = next
-	}
-	if bytes == 1<<top {
-		e.Seconds = max(below, e.Seconds)
-		return e
-	}
-	at := func(bytes int64) float64 {
-		return j.time(p, op, j.pick(p, op, candidates, bytes), float64(bytes)).Seconds
-	}
-	below = max(below, at(1<<top))
-	e.Seconds = below + (max(below, at(2<<top))-below)*(math.Ldexp(float64(bytes), -top)-1)
-	return e
-}
-
-// isTimed reports whether the choice for a size follows the fitted times.
-func (j *job) isTimed(bytes int64) bool {
-	many := j.domains > 2 || j.domains == 2 && j.SHARP
-	return many && bytes >= 256<<20
-}
-
-// pick returns the candidate to time. For large sizes on many domains, that is the fastest by the times that then
-// apply to it. NCCL's own constants put the changes of algorithm elsewhere, and each would be a step in the time.
-func (j *job) pick(p *parameters, op collectives.Op, candidates []candidate, bytes int64) *candidate {
-	best := j.choose(op, candidates, bytes)
-	if !j.isTimed(bytes) || len(candidates) == 1 {
-		return best
-	}
-	least := j.time(p, op, best, float64(bytes)).Seconds
-	for i := range candidates {
-		if c := &candidates[i]; c.Protocol != LL {
-			if t := j.time(p, op, c, float64(bytes)).Seconds; t < least {
-				best, least = c, t
-			}
-		}
-	}
-	return best
+	return s.curve(p, op, nodes).estimate(bytes)
 }
 
 // load holds the time that each kind of link needs for one byte of a collective, in ns.
@@ -89,9 +35,17 @@ type load struct{ nvlink, nic, uplinks float64 }
 
 func (l load) network() float64 { return max(l.nic, l.uplinks) }
 
-func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64) Estimate {
+// fittedCost is the part of a candidate's time that does not depend on the size.
+type fittedCost struct {
+	latency, perByte float64 // µs
+	inFlight         float64 // bytes
+	nvlinkShare      float64 // of perByte
+	onUplinks        bool    // they are slower than the NICs
+}
+
+func (j *job) cost(p *parameters, op collectives.Op, c *candidate) fittedCost {
 	var l load
-	var latency float64 // µs
+	var latency float64
 	if c.Algorithm == P2P {
 		l, latency = j.p2pLoad(p, op), j.p2pLatency(p, op)
 	} else {
@@ -104,26 +58,34 @@ func (j *job) time(p *parameters, op collectives.Op, c *candidate, bytes float64
 		both, _ := overlap(ring.nvlink, ring.network(), p.linkOverlap)
 		perByte = max(perByte, both*ring.network()/max(ring.nvlink, ring.network()))
 	}
-	perByte /= 1e3 * c.share // µs
-	transfer := bytes * perByte
+	return fittedCost{
+		latency: latency, perByte: perByte / (1e3 * c.share), inFlight: j.bytesInFlight(p, op, c.Choice),
+		nvlinkShare: nvlinkShare, onUplinks: l.uplinks > l.nic,
+	}
+}
 
-	inFlight := j.bytesInFlight(p, op, c.Choice)
-	total := latency + transfer + perByte*bytes*inFlight/(bytes+inFlight)
-	if c.Algorithm == P2P || c.Choice == (Choice{Ring, Simple}) && j.domains == 1 {
+// time returns the seconds of a size, and the share of them that is latency.
+func (j *job) time(p *parameters, op collectives.Op, c Choice, k *fittedCost, bytes float64) (seconds, latencyShare float64) {
+	transfer := bytes * k.perByte
+	total := k.latency + transfer + k.perByte*bytes*k.inFlight/(bytes+k.inFlight)
+	if c.Algorithm == P2P || c == (Choice{Ring, Simple}) && j.domains == 1 {
 		total += p.rampUp * transfer / (p.rampUp + transfer)
 	}
-	latencyShare := 1 - transfer/total
-	if c.Choice == (Choice{Ring, Simple}) && j.domains > 1 && !op.Rooted() { // it has several slices in flight at each step
-		total, latencyShare = overlap(latency, transfer, p.stepOverlap)
+	latencyShare = 1 - transfer/total
+	if c == (Choice{Ring, Simple}) && j.domains > 1 && !op.Rooted() { // it has several slices in flight at each step
+		total, latencyShare = overlap(k.latency, transfer, p.stepOverlap)
 	}
+	return total * 1e-6, latencyShare
+}
 
-	shares := Shares{Latency: latencyShare, NVLink: (1 - latencyShare) * nvlinkShare, Link: j.GPU.Link()}
-	if rest := (1 - latencyShare) * (1 - nvlinkShare); l.uplinks > l.nic {
+func (j *job) shares(k *fittedCost, latencyShare float64) Shares {
+	shares := Shares{Latency: latencyShare, NVLink: (1 - latencyShare) * k.nvlinkShare, Link: j.GPU.Link()}
+	if rest := (1 - latencyShare) * (1 - k.nvlinkShare); k.onUplinks {
 		shares.Uplinks = rest
 	} else {
 		shares.NIC = rest
 	}
-	return Estimate{Choice: c.Choice, Seconds: total * 1e-6, Shares: shares}
+	return shares
 }
 
 // overlap returns the time of two activities and the share of the first. With exponent 1 their times add up, and

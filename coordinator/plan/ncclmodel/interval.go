@@ -178,7 +178,8 @@ func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nod
 		plugin.Links = p.links(j.GPU, EFA)
 		out.High *= plugin.estimate(p, op, bytes, nodes).Seconds / out.Seconds
 	}
-	out.High = max(out.High, j.time(p, op, j.choose(op, j.candidates(op), bytes), float64(bytes)).Seconds) // see pick
+	curve := j.curve(p, op, nodes)
+	out.High = max(out.High, curve.seconds(curve.choose(bytes), bytes)) // see pick
 	switch {
 	case op == collectives.AllToAll && j.Domain > j.GPUs:
 		out.High = max(out.High, rackAllToAll*out.Seconds)
