@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"busbw/reports/sliceutil"
 )
 
 // grid arranges ranks by node, with the same number on each. Ranks with the same local index form a rail: in a
@@ -25,6 +27,13 @@ func ranksByNode(p Params) (of [][]int32) {
 	if nodes == nil {
 		nodes = make([]int, p.Ranks)
 	}
+	if slices.IsSorted(nodes) { // as usual; the map would be most of the time that a large schedule takes to build
+		ranks := make([]int32, len(nodes))
+		for r := range ranks {
+			ranks[r] = int32(r)
+		}
+		return sliceutil.Runs(ranks, func(a, b int32) bool { return nodes[a] == nodes[b] })
+	}
 	index := map[int]int{} // node number → row
 	for r, node := range nodes {
 		i, ok := index[node]
@@ -41,7 +50,7 @@ func ranksByNode(p Params) (of [][]int32) {
 // gridOf is ranksByNode for nodes of equal size.
 func gridOf(p Params) (g grid, err error) {
 	of := ranksByNode(p)
-	g = grid{nodes: len(of), perNode: len(of[0]), position: make([]int32, p.Ranks)}
+	g = grid{nodes: len(of), perNode: len(of[0]), members: make([]int32, 0, p.Ranks), position: make([]int32, p.Ranks)}
 	for _, m := range of {
 		if len(m) != g.perNode {
 			return grid{}, fmt.Errorf("%w, but node %d has %d and node %d has %d", ErrUneven, p.Nodes[0], g.perNode, p.Nodes[m[0]], len(m))

@@ -18,7 +18,8 @@
 // The algorithm "ring" has one ring per NIC at 256 KiB per rank and above, and "rails" has one per GPU. Trees, chains
 // and hierarchical algorithms use all NICs. In a large cluster, one simulated rank represents all ranks that do the
 // same work. With leaf switches, one node represents all nodes. The result is within 5 % of a full simulation, or within 20 %
-// for alltoall across rails. Trees, chains, doubling, and alltoall beyond 16 384 ranks are extrapolated from fewer nodes (within 8 %).
+// for alltoall across rails. Cases with many steps are extrapolated from fewer nodes (within 8 %): trees, chains and doubling from two
+// smaller clusters, and the others from three (ladder.go).
 //
 // The default efficiencies are [0.76, 0.82] for NVLink and [0.73, 0.98] for NICs, and the latencies [0.6, 4] and
 // [2.7, 14] µs. If a description states exactly these ranges, the model of NCCL ignores them and uses its fitted values.

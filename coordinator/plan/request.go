@@ -243,6 +243,10 @@ func (q *Request) cases(d *Design) ([]Series, error) {
 		if err := m.CheckNodes(nodes); err != nil {
 			return nil, fmt.Errorf("--nodes %d: %w", nodes, err)
 		}
+		if d.Engine == record.NativeEngine && nodes*m.GPUs > maxSimulatedRanks {
+			return nil, fmt.Errorf("%s on %s: the native engine is simulated on at most %d ranks, or %s; use fewer --nodes, or --engine nccl",
+				m.title(), textfmt.Count(nodes, "node"), maxSimulatedRanks, textfmt.Count(maxSimulatedRanks/m.GPUs, "node"))
+		}
 		if m.Measured == nil && nodes*m.GPUs > m.NVLink.Domain && !m.NIC.GBps.isSet() {
 			return nil, fmt.Errorf("%s on %s: it has no network, because a description's nic.gb_per_s is missing, or a profile's nics",
 				m.title(), textfmt.Count(nodes, "node"))

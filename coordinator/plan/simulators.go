@@ -31,7 +31,7 @@ type cachedSimulator struct {
 
 // A simulatorCache keeps minSimulators, which is what one case needs, and more within the other two limits.
 const (
-	minSimulators     = 4
+	minSimulators     = 6
 	maxSimulators     = 64
 	maxSimulatorBytes = 128 << 20
 )

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/bits"
 
 	"busbw/collectives"
 	"busbw/collectives/sim"
@@ -30,15 +31,18 @@ type study struct {
 	// then added extrapolation times.
 	smallNodes, largeNodes int
 	extrapolation          float64
-	ignoresChannels        bool // more channels only mean more pieces, whereas a ring or chain also sends both ways
+	ladder                 *ladder // replaces smallNodes and largeNodes; may be nil
+	ignoresChannels        bool    // more channels only mean more pieces, whereas a ring or chain also sends both ways
 }
 
-// Simulating cheapSteps takes some hundredths of a second, and maxSteps some seconds. On a 2 GHz core, one operation on 100 000 GPUs
-// was measured at up to 1.9 s and 490 MB (busbw plan --engine native --sizes 1G). Broadcast on two NVL72 racks needs up to 1 GB.
+// Simulating cheapSteps takes some hundredths of a second, and maxSteps some seconds. Broadcast on two NVL72 racks needs up to 1 GB.
 const (
 	cheapSteps = 300_000
 	maxSteps   = 40_000_000
 )
+
+// maxSimulatedRanks bounds the time and memory of a prediction. Only the whole schedule shows how many pieces it may have.
+const maxSimulatedRanks = 1 << 17
 
 func (m *Machine) study(op collectives.Op, algorithm string, bytes int64, nodes int) (*study, error) {
 	s, err := m.estimateStudy(op, algorithm, bytes, nodes)
@@ -92,24 +96,40 @@ func (s *study) prepare() error {
 	}
 	if whole.Shape().Period > 0 {
 		s.ignoresChannels = whole.Shape().InRounds || whole.Shape().OnRails
+		s.ladder = s.newLadder(whole, s.pieces)
 		return nil
 	}
 	s.ignoresChannels = !whole.Shape().Line
-	// A tree's pipeline is full after about as many pieces as the tree is deep. Periodic schedules are rings and
-	// need no such shortcut.
-	full := 4 * int(math.Ceil(math.Log2(float64(nodes*m.GPUs+1))))
+	full := piecesToFill(nodes * m.GPUs) // periodic schedules are rings, and need no such shortcut
 	all, bytes, err := s.simulator(s.simulatedNodes(), s.pieces, f)
 	if err != nil {
 		return err
 	}
 	steps := all.Steps(bytes)
 	if steps > cheapSteps && s.pieces > full {
-		s.morePieces = max(full, int(cheapSteps/steps*float64(s.pieces))) &^ 1
-		s.fewPieces = s.morePieces / 2 &^ 1
+		s.reducePieces(max(full, int(cheapSteps/steps*float64(s.pieces))))
 		steps *= float64(s.morePieces) / float64(s.pieces)
 	}
+	if op == collectives.Gather || op == collectives.Scatter {
+		s.ladder = s.newLadder(whole, cmp.Or(s.morePieces, s.pieces))
+		return nil
+	}
 	s.reduceNodes(steps)
+	// On large NVLink domains, a piece is costly if all their ranks exchange it directly. Such a tree has only the depth of its domains.
+	isCostly := m.domainNodes() > 1 && steps*float64(s.simulatedNodes())/float64(nodes) > 4*cheapSteps
+	if full = piecesToFill(max(4, s.simulatedNodes()/m.domainNodes())); isCostly && full < cmp.Or(s.morePieces, s.pieces) {
+		s.reducePieces(full)
+	}
 	return nil
+}
+
+// piecesToFill returns the pieces that surely fill the pipeline of a tree, which takes about as many as the tree is deep.
+func piecesToFill(members int) int { return 4 * bits.Len(uint(members)) }
+
+// reducePieces simulates at most so many pieces. Their numbers are even, because two trees take turns.
+func (s *study) reducePieces(pieces int) {
+	s.morePieces = pieces &^ 1
+	s.fewPieces = s.morePieces / 2 &^ 1
 }
 
 // maxAllToAllRanks is the number of ranks above which an alltoall has more pairs than chunk numbers can count.
@@ -124,7 +144,7 @@ func (s *study) reduceNodes(steps float64) {
 		halved++
 		steps /= 2
 	}
-	if halved == 0 || s.op == collectives.Gather || s.op == collectives.Scatter {
+	if halved == 0 {
 		return
 	}
 	s.largeNodes = s.m.roundToDomains(s.nodes >> halved)
@@ -159,6 +179,9 @@ func (s *study) bytesOn(nodes int) int64 {
 	if s.op == collectives.AllToAll {
 		return RoundSize(s.op, int64(float64(s.bytes)*float64(nodes)/float64(s.nodes)), nodes*s.m.GPUs)
 	}
+	if s.ladder != nil && s.ladder.bytesPerNode > 0 {
+		return s.ladder.bytesPerNode * int64(nodes)
+	}
 	return s.bytes
 }
 
@@ -189,21 +212,27 @@ func (s *study) time(e scenario, change func(*collectives.Fabric)) (float64, err
 // timeWithin is like time, but returns collectives.ErrSlower if the time exceeds limit seconds.
 func (s *study) timeWithin(limit float64, e scenario, change func(*collectives.Fabric)) (float64, error) {
 	limit /= s.correction
-	t, err := s.simulateNodes(s.simulatedNodes(), limit, e, change)
+	t, err := s.extrapolate(func(nodes int) (float64, error) { return s.simulateNodes(nodes, limit, e, change) })
 	if err != nil {
 		return 0, err
-	}
-	if s.extrapolation > 0 {
-		small, err := s.simulateNodes(s.smallNodes, limit, e, change)
-		if err != nil {
-			return 0, err
-		}
-		t += s.extrapolation * (t - small)
 	}
 	if t > limit { // extrapolation can exceed the limit
 		return 0, collectives.ErrSlower
 	}
 	return t * s.correction, nil
+}
+
+// extrapolate returns the time on all nodes, from those on the nodes that are simulated.
+func (s *study) extrapolate(simulate func(nodes int) (float64, error)) (float64, error) {
+	if s.ladder != nil {
+		return s.ladder.extrapolate(simulate)
+	}
+	t, err := simulate(s.simulatedNodes())
+	if err != nil || s.extrapolation == 0 {
+		return t, err
+	}
+	small, err := simulate(s.smallNodes)
+	return t + s.extrapolation*(t-small), err
 }
 
 // simulateNodes simulates the case on a number of nodes.

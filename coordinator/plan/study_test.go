@@ -2,9 +2,11 @@ package plan
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 
 	"busbw/collectives"
+	"busbw/reports/record"
 )
 
 // Extrapolating from fewer nodes matches the full simulation: a tree's time grows equally with each doubling, a
@@ -25,7 +27,7 @@ func TestExtrapolationFromFewerNodes(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if s.reduceNodes(4 * cheapSteps); s.extrapolation == 0 {
+				if s.reduceNodes(4 * cheapSteps); s.extrapolation == 0 || op == collectives.Gather || op == collectives.Scatter {
 					continue
 				}
 				if sched, err := collectives.New(op, algorithm, s.params(nodes)); err != nil || sched.Shape().Period > 0 {
@@ -41,6 +43,65 @@ func TestExtrapolationFromFewerNodes(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A ladder gives the time of the full simulation, where latency or bandwidth decides, on even and odd numbers of nodes.
+func TestLadderMatchesFullSimulation(t *testing.T) {
+	type layout struct {
+		description string
+		nodes       int
+	}
+	const leaves = "leaf: {nodes: 4, oversubscription: 2, latency_us: 1}\n"
+	const racks = "nodes: 8\ngpus_per_node: 4\nnvlink: {domain: 32, gb_per_s: 900}\nnic: {gb_per_s: 50, rail_optimized: true}\n" +
+		"leaf: {nodes: 16, oversubscription: 2, latency_us: 1}\n"
+	layouts := []layout{{small + leaves, 700}, {small, 1001}, {Example, 2048}, {Example, 1251}, {racks, 1200}}
+	if testing.Short() {
+		layouts = layouts[:1]
+	}
+	compared := 0
+	for _, c := range layouts {
+		m := mustRead(t, c.description).Described()
+		every(func(op collectives.Op, algorithm string) {
+			for _, bytes := range []int64{1 << 10, 16 << 30} {
+				s, err := m.study(op, algorithm, RoundSize(op, bytes, m.GPUs*c.nodes), c.nodes)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if s.ladder == nil || testing.Short() && op != collectives.AllGather {
+					continue
+				}
+				some, err := s.time(likelyCase, nil)
+				s.ladder = nil
+				all, fullErr := s.time(likelyCase, nil)
+				if err := errors.Join(err, fullErr); err != nil {
+					t.Fatal(err)
+				}
+				what := fmt.Sprintf("%s %s of %d B on %d nodes", op, algorithm, bytes, c.nodes)
+				t.Logf("%s: %.4f", what, some/all)
+				near(t, what, some, all, 0.08)
+				compared++
+			}
+		})
+	}
+	if compared == 0 {
+		t.Error("no case uses a ladder")
+	}
+}
+
+// The native engine refuses more ranks than it can simulate in seconds. The model of NCCL has no such limit.
+func TestTooManyRanksToSimulate(t *testing.T) {
+	for _, c := range []struct {
+		engine  string
+		nodes   int
+		refused bool
+	}{{record.NativeEngine, 16_384, false}, {record.NativeEngine, 16_385, true}, {record.NCCLEngine, 131_072, false}} {
+		q := Request{Cluster: mustRead(t, Example), Engine: c.engine, Ops: []collectives.Op{collectives.SendRecv},
+			Algorithms: []string{record.BestAlgorithm}, Nodes: []int{c.nodes}, Sizes: []int64{1 << 20}}
+		r, err := q.Run(t.Context())
+		if errors.Is(err, ErrRequest) != c.refused || (r.Len() == 0) != c.refused {
+			t.Errorf("%s on %d nodes: %d predictions, %v", c.engine, c.nodes, r.Len(), err)
+		}
 	}
 }
 
