@@ -16,15 +16,17 @@ import (
 // timeCase warms up, runs the timed iterations and stores their times in res.
 func (b *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error {
 	b.turnOf = b.assignTurns(c)
-	last, err := b.warmUp(ctx, res)
+	last, isTimed, err := b.startTiming(ctx, res)
 	if err != nil {
 		return err
 	}
 	if res.EndsOnly {
 		return b.timeEnds(ctx, c, last, res)
 	}
-	if err := b.markCounters(ctx, res); err != nil {
-		return err
+	if !isTimed {
+		if err := b.markCounters(ctx, res); err != nil {
+			return err
+		}
 	}
 	ranks := make([][]float64, launch.Ranks(b.Nodes)) // each rank's median of each batch
 	totals := make([]float64, len(ranks))             // each rank's seconds
@@ -37,17 +39,7 @@ func (b *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error 
 	}
 	spent, typical := 0.0, last.median // seconds: total so far, and per iteration
 	cpu := 0.0                         // the hosts' seconds per collective, summed over the samples
-	for {
-		n := samples - len(res.Seconds)
-		if samples == 0 {
-			n = b.nextBatchSize(len(res.Seconds), spent, typical, last.mean, stats.IsNoisy(res.Seconds))
-		}
-		if n <= 0 {
-			break
-		}
-		if last, err = b.runBatch(ctx, min(n, last.maxBatch()), last.mean, true); err != nil {
-			return err
-		}
+	addLast := func() {
 		cpu += last.cpuSeconds * float64(len(last.seconds))
 		res.Seconds = append(res.Seconds, last.seconds...)
 		res.Start = ""
@@ -64,6 +56,22 @@ func (b *Bench) timeCase(ctx context.Context, c Case, res *record.Result) error 
 		waited.add(last)
 		spent += last.mean * float64(len(last.seconds))
 		typical = stats.Median(res.Seconds) * last.perIteration
+	}
+	if isTimed {
+		addLast()
+	}
+	for {
+		n := samples - len(res.Seconds)
+		if samples == 0 {
+			n = b.nextBatchSize(len(res.Seconds), spent, typical, last.mean, stats.IsNoisy(res.Seconds))
+		}
+		if n <= 0 {
+			break
+		}
+		if last, err = b.runBatch(ctx, min(n, last.maxBatch()), last.mean, true); err != nil {
+			return err
+		}
+		addLast()
 	}
 	// Workers on one machine have no port that could stall, but they wait for its CPUs.
 	countsStalls := len(c.pairs) > 0 && c.bytes != latencyBytes && !res.OneMachine && len(last.rankMeans) == len(ranks)
@@ -168,60 +176,6 @@ func (b *Bench) nextBatchSize(done int, spent, typical, mean float64, scatters b
 		return max(0, min(want, left))
 	}
 	return 0
-}
-
-// warmUp runs untimed iterations and returns the last batch. It runs as many as requested or, by default, until the
-// medians of two consecutive batches agree within 5 % or the time is up. The result also counts as settled if the
-// last two batches do not differ significantly.
-func (b *Bench) warmUp(ctx context.Context, res *record.Result) (last batchTimes, err error) {
-	if last, err = b.runBatch(ctx, 1, 0, false); err != nil {
-		return last, err
-	}
-	res.Warmup = 1
-	if b.req.Warmup >= 0 { // a fixed count, which includes the first iteration
-		for res.Warmup < b.req.Warmup {
-			n := min((b.req.Warmup+1)/2, b.req.Warmup-res.Warmup, last.maxBatch())
-			next, err := b.runBatch(ctx, n, last.mean, false)
-			if err != nil {
-				return next, err
-			}
-			res.Settled = res.Warmup > 1 && (stats.Settled(last.median, next.median) || intervalsOverlap(last, next))
-			res.Warmup += n
-			last = next
-		}
-		return last, nil
-	}
-	budget := time.Now().Add(max(4*b.req.Time, time.Second))
-	for i := 0; i < 12 && (i < 2 || time.Now().Before(budget)); i++ {
-		next, err := b.runBatch(ctx, min(max(int(0.01/max(last.median, 1e-9)), 3), 1000), last.mean, false)
-		if err != nil {
-			return next, err
-		}
-		res.Warmup += len(next.seconds)
-		steady := i > 0 && stats.Settled(last.median, next.median)
-		res.Settled = steady || i > 0 && intervalsOverlap(last, next)
-		last = next
-		if steady {
-			break
-		}
-	}
-	return last, nil
-}
-
-// intervalsOverlap reports whether the confidence intervals of two batches' medians overlap.
-func intervalsOverlap(a, b batchTimes) bool {
-	x, y := medianInterval(a.seconds), medianInterval(b.seconds)
-	return x[0] <= y[1] && y[0] <= x[1]
-}
-
-// medianInterval returns the 95 % confidence interval of the median, or the range of a sample that is too small for
-// one.
-func medianInterval(sample []float64) [2]float64 {
-	s, _ := stats.Describe(sample)
-	if s.Interval != nil {
-		return *s.Interval
-	}
-	return [2]float64{s.Min, s.Max}
 }
 
 // batchTimes is a batch with the replies of all nodes merged.

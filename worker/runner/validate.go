@@ -1,9 +1,11 @@
 package runner
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
@@ -94,8 +96,9 @@ func (k *rank) fill(c groupCase, b collectives.Buffers) error {
 		}
 		return errors.Join(k.gpuCtx.Set(b.Out, poison), k.gpuCtx.Fill(b.In, period))
 	}
-	for j := range b.Out {
-		b.Out[j] = poison
+	poisonBlock := bytes.Repeat([]byte{poison}, 4096) // a loop over single bytes takes longer than the collective
+	for out := range slices.Chunk(b.Out, len(poisonBlock)) {
+		copy(out, poisonBlock)
 	}
 	if c.Op.Reduces() {
 		reduce.Fill(b.In, c.Dtype, c.Redop, n, k.me, 0)
