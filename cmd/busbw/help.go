@@ -56,7 +56,7 @@ func commonFlags(cmd *cobra.Command) []string {
 		"busbw run": "ssh join secret-file nodes op minbytes maxbytes stepfactor as ngpus engine profile scope " +
 			"algo sizes nodelist local format output",
 		"busbw accept": "ssh sudo join secret-file nodes profile network only expect soak output",
-		"busbw sweep":  "ssh join secret-file nodes ngpus engine as env op split scope minbytes maxbytes sizes budget format output resume",
+		"busbw sweep":  "ssh join secret-file nodes ngpus engine workload as env op scope minbytes maxbytes sizes budget format output resume",
 		"busbw pairs":  "ssh join secret-file nodes from profile network min only format",
 		"busbw check":  "ssh sudo join secret-file from profile network all format",
 		"busbw link":   "ssh join secret-file test bytes all ib-dev use_cuda min format",
