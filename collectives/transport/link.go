@@ -5,7 +5,7 @@ import (
 )
 
 // Link carries spans of bytes between one rank and its peers in other processes. Ranks of the same process share
-// memory and need none. Both sides know the schedule and use the same span lengths, so there is no framing.
+// memory and need none. Both sides know the schedule and use the same span lengths, so no lengths are sent.
 //
 // A Link is used by one goroutine, locked to its thread. Every blocking call keeps posted sends moving, and returns
 // an error once the run's Abort is set.
@@ -13,7 +13,8 @@ type Link interface {
 	// Send posts p to peer, after all earlier sends, and returns immediately. p must not change until WaitSent has
 	// covered it.
 	Send(peer int, p []byte) error
-	// WaitSent blocks until the first n spans ever sent to peer may be overwritten.
+	// WaitSent blocks until the first n spans ever sent to peer may be overwritten. That can take until the peer has
+	// received them.
 	WaitSent(peer int, n uint64) error
 	// Recv fills p with the next span from peer, which must have len(p) bytes.
 	Recv(peer int, p []byte) error

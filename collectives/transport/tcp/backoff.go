@@ -93,11 +93,11 @@ func (l *Link) pause(p *peerConns, moved int) error {
 	fds := l.backoff.fds[:0]
 	for _, s := range p.streams {
 		if s.driver == nil && s.receiving.Load() {
-			fds = append(fds, pollFD{fd: int32(s.fd), events: pollIn})
+			fds = append(fds, pollFD{fd: int32(s.fd), events: s.recvEvents()})
 		}
 	}
 	for _, s := range l.sending {
-		fds = append(fds, pollFD{fd: int32(s.fd), events: pollOut})
+		fds = append(fds, pollFD{fd: int32(s.fd), events: s.sendEvents()})
 	}
 	l.backoff.fds = fds
 	limit := maxSleep

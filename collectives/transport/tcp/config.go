@@ -52,7 +52,7 @@ func (c Config) withDefaults() (Config, error) {
 }
 
 // connections returns the number of connections between two ranks.
-func (c *Config) connections() int { return 2 * c.Sockets }
+func (c *Config) connections() int { return numLanes * c.Sockets }
 
 // stripe divides a span of n bytes into parts of size bytes, which go to the sockets in turn. The last part may be
 // shorter. Parts are whole cache lines, so no element is split.

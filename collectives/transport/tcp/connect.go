@@ -231,9 +231,10 @@ func (l *Link) adopt(peers []Peer, conns []*net.TCPConn, err error) error {
 		if local {
 			useReno(fd)
 		}
-		s := &stream{fd: fd, peer: at}
+		s := &stream{fd: fd, peer: at, pipe: &l.pipe, local: local}
 		if t := i % l.cfg.Sockets % l.cfg.Threads; t > 0 {
 			s.driver = l.helpers[t-1]
+			s.pipe = &s.driver.pipe
 			s.driver.add(s)
 		}
 		at.streams = append(at.streams, s)

@@ -9,12 +9,12 @@ import (
 )
 
 // A connection starts with a hello from the lower rank and a reply from the higher one. After that it carries only
-// spans. All numbers are little-endian.
+// spans, and the headers and receipts of large ones. All numbers are little-endian.
 //
 //	hello:  magic[8] version:2 sockets:2 socket:2 0:2 from:4 to:4 stripe:4 0:4 token[32]
 //	reply:  magic[8] version:2 status:2 detail:4
 const (
-	protocolVersion = 3
+	protocolVersion = 4
 	helloLen        = 64
 	replyLen        = 16
 	maxRank         = 1 << 24 // far above any cluster; limits tables indexed by rank
@@ -29,7 +29,7 @@ var (
 // hello is the first message of the dialling rank.
 type hello struct {
 	version         uint16
-	sockets, socket int // sockets per peer and direction; index of this one among both directions
+	sockets, socket int // sockets per peer and direction; index of this one among all lanes
 	from, to        int // global ranks
 	stripe          int // bytes; both sides must stripe spans identically
 	token           [32]byte
@@ -65,8 +65,8 @@ func parseHello(b []byte) (h hello, err error) {
 	switch {
 	case b[14]|b[15]|b[28]|b[29]|b[30]|b[31] != 0:
 		return h, fmt.Errorf("hello: reserved bytes are set")
-	case h.sockets < 1 || h.sockets > maxSockets || h.socket >= 2*h.sockets:
-		return h, fmt.Errorf("hello: socket %d of %d", h.socket, 2*h.sockets)
+	case h.sockets < 1 || h.sockets > maxSockets || h.socket >= numLanes*h.sockets:
+		return h, fmt.Errorf("hello: socket %d of %d", h.socket, numLanes*h.sockets)
 	case from >= maxRank || to >= maxRank || from >= to:
 		return h, fmt.Errorf("hello: from rank %d to rank %d; the lower rank dials", from, to)
 	case stripe == 0 || stripe > math.MaxInt32:

@@ -34,9 +34,9 @@ func TestHelloRefuses(t *testing.T) {
 		edit func(*hello)
 		want string
 	}{
-		{"socket beyond the sockets", func(h *hello) { h.socket = 2 * h.sockets }, "socket 8 of 8"},
+		{"socket beyond the sockets", func(h *hello) { h.socket = numLanes * h.sockets }, "socket 12 of 12"},
 		{"no sockets", func(h *hello) { h.sockets, h.socket = 0, 0 }, "socket 0 of 0"},
-		{"too many sockets", func(h *hello) { h.sockets = 65 }, "socket 3 of 130"},
+		{"too many sockets", func(h *hello) { h.sockets = 65 }, "socket 3 of 195"},
 		{"higher rank dials", func(h *hello) { h.from, h.to = 9, 8 }, "the lower rank dials"},
 		{"rank dials itself", func(h *hello) { h.from, h.to = 8, 8 }, "the lower rank dials"},
 		{"huge rank", func(h *hello) { h.to = maxRank }, "the lower rank dials"},
@@ -74,7 +74,7 @@ func FuzzHello(f *testing.F) {
 		if err != nil || h.version != protocolVersion {
 			return
 		}
-		if h.from < 0 || h.from >= h.to || h.to >= maxRank || h.socket < 0 || h.socket >= 2*h.sockets ||
+		if h.from < 0 || h.from >= h.to || h.to >= maxRank || h.socket < 0 || h.socket >= numLanes*h.sockets ||
 			h.sockets > maxSockets || h.stripe < 1 {
 			t.Fatalf("accepted %+v", h)
 		}

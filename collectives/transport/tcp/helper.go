@@ -8,6 +8,7 @@ import (
 // helperThread is a thread that drives some of a link's streams.
 type helperThread struct {
 	streams atomic.Pointer[[]*stream] // copy-on-write
+	pipe    pipe
 	asleep  atomic.Bool
 	wakeup  chan struct{} // capacity 1: signalled at least once after the last post
 	quit    chan struct{}
@@ -39,6 +40,7 @@ func (h *helperThread) stop() {
 func (h *helperThread) run() {
 	runtime.LockOSThread()
 	defer close(h.done)
+	defer h.pipe.close()
 	var backoff pollBackoff
 	backoff.reset()
 	scratch := make([]byte, carryBytes+maxBurst)
@@ -93,7 +95,7 @@ func (s *stream) drive(scratch []byte) (moved int, waits int16) {
 	if s.fail.Load() != nil {
 		return 0, 0
 	}
-	out, left, err := s.push()
+	out, _, err := s.push()
 	in := 0
 	if err == nil {
 		in, err = s.pull(scratch)
@@ -102,13 +104,7 @@ func (s *stream) drive(scratch []byte) (moved int, waits int16) {
 		s.fail.Store(new(err)) // copy, so that err does not escape on every call
 		return 0, 0
 	}
-	if left {
-		waits |= pollOut
-	}
-	if s.receiving.Load() {
-		waits |= pollIn
-	}
-	return out + in, waits
+	return out + in, s.sendEvents() | s.recvEvents()
 }
 
 // add assigns another stream to the helper.

@@ -19,8 +19,9 @@ type Link struct {
 	cfg      Config
 
 	peers   []*peerConns // by global rank; nil if not connected
-	sending []*stream    // streams of the rank's thread with unsent data
+	sending []*stream    // streams of the rank's thread whose queues are not empty
 	scratch []byte
+	pipe    pipe
 	backoff pollBackoff
 	helpers []*helperThread
 	closed  bool
@@ -32,7 +33,7 @@ var _ transport.Link = (*Link)(nil)
 type peerConns struct {
 	me, rank int
 	addr     string
-	streams  []*stream // the first half is the lower rank's sending lane
+	streams  []*stream // lane by lane
 	spans    uint64
 	out, in  int // parts sent and received, which select the next stream
 
@@ -41,17 +42,33 @@ type peerConns struct {
 	partial postedRecv // posted by TryRecv and not yet complete
 }
 
-// lane returns the streams for a span of n bytes, sent by the lower or the higher rank of the pair.
+// A lane is a set of Config.Sockets connections between two ranks.
 //
-// Small spans share connections in both directions, so that replies carry the ACKs. Large spans have separate
-// connections per direction, because a system call locks the socket and delays incoming packets. Sharing cost 10 %
-// in an exchange of 1 MiB.
-func (p *peerConns) lane(n int, lower bool) []*stream {
-	half := len(p.streams) / 2
-	if n > maxSharedSpan && !lower {
-		return p.streams[half:]
+// Small spans share a lane in both directions, so that replies carry the ACKs. Longer ones have a lane per direction,
+// because a system call locks the socket and delays incoming packets. Sharing cost 10 % in an exchange of 1 MiB. Large
+// parts need a lane whose other direction carries only their receipts.
+const (
+	sharedLane = iota // small spans, and the lower rank's others unless their parts are large
+	higherLane        // the higher rank's other spans
+	lowerLane         // the lower rank's spans with large parts
+	numLanes
+)
+
+// lane returns the streams of a lane.
+func (p *peerConns) lane(i int) []*stream {
+	sockets := len(p.streams) / numLanes
+	return p.streams[i*sockets : (i+1)*sockets]
+}
+
+// laneOf returns the lane for a span of n bytes, sent by the lower or the higher rank of the pair.
+func laneOf(n int, large, lower bool) int {
+	switch {
+	case n > maxSharedSpan && !lower:
+		return higherLane
+	case large:
+		return lowerLane
 	}
-	return p.streams[:half]
+	return sharedLane
 }
 
 func (p *peerConns) wrapError(err error) error {
@@ -78,15 +95,16 @@ func (l *Link) Send(peer int, p []byte) error {
 	}
 	size, parts := l.cfg.stripe(len(p))
 	to.maxOut = max(to.maxOut, len(p))
-	lane := to.lane(len(p), l.rank < peer)
+	large := size >= minLargePart
+	lane := to.lane(laneOf(len(p), large, l.rank < peer))
 	for i := range parts {
 		s := lane[to.out%len(lane)]
 		to.out++
-		only := s.post(p[i*size:min((i+1)*size, len(p))], to.spans)
+		next := s.post(txPart{p: p[i*size : min((i+1)*size, len(p))], span: to.spans, large: large})
 		switch {
 		case s.driver != nil:
 			s.driver.wake()
-		case only:
+		case next:
 			if _, left, err := s.push(); err != nil {
 				return err
 			} else if left && !s.listed {
@@ -149,7 +167,8 @@ type postedRecv struct {
 func (l *Link) postRecv(from *peerConns, dst, a unsafe.Pointer, n int, k *reduce.Kernels) postedRecv {
 	size, parts := l.cfg.stripe(n)
 	from.maxIn = max(from.maxIn, n)
-	lane, at := from.lane(n, from.rank < l.rank), from.in
+	large := size >= minLargePart
+	lane, at := from.lane(laneOf(n, large, from.rank < l.rank)), from.in
 	for i := range parts {
 		s := lane[(at+i)%len(lane)]
 		r := &s.rx
@@ -158,6 +177,9 @@ func (l *Link) postRecv(from *peerConns, dst, a unsafe.Pointer, n int, k *reduce
 			r.a = unsafe.Add(a, i*size)
 		}
 		r.size, r.got, r.done = min(size, n-i*size), 0, 0
+		if large {
+			r.header.left = headerBytes
+		}
 		s.receiving.Store(true)
 		if s.driver != nil {
 			s.driver.wake()
@@ -246,7 +268,7 @@ func (l *Link) Poll() error {
 	return err
 }
 
-// Close closes the connections. Sends not covered by a WaitSent may be lost.
+// Close closes the connections. Sends not covered by a WaitSent may be lost, or still be read from their buffers.
 func (l *Link) Close() error {
 	if l.closed {
 		return nil
@@ -263,6 +285,7 @@ func (l *Link) Close() error {
 			syscall.Close(s.fd)
 		}
 	}
+	l.pipe.close()
 	l.peers, l.sending = nil, nil
 	l.listener.forget(l.rank)
 	return nil
@@ -273,7 +296,7 @@ func (l *Link) Close() error {
 func (l *Link) Streams() (sockets, threads int) {
 	for _, p := range l.peers {
 		if p != nil {
-			return len(p.streams) / 2, 1 + len(l.helpers)
+			return len(p.streams) / numLanes, 1 + len(l.helpers)
 		}
 	}
 	return 0, 0
@@ -346,7 +369,7 @@ const maxSegmentBytes = 64 << 10
 // 1. If several segments go each way, the early ACK only adds packets, and 5 % to the time.
 func (p *peerConns) ackToken() {
 	if max(p.maxOut, p.maxIn) > maxSharedSpan && min(p.maxOut, p.maxIn) < maxSegmentBytes {
-		lane := p.lane(0, true) // tokens are small spans
+		lane := p.lane(sharedLane) // tokens are small spans
 		quickAck(lane[(p.in-1)%len(lane)].fd)
 	}
 	p.maxOut, p.maxIn = 0, 0

@@ -192,6 +192,9 @@ func TestAbortEndsEveryWait(t *testing.T) {
 			"sent": func(l *Link) error {
 				return errors.Join(l.Send(1, make([]byte, 64<<20)), l.WaitSent(1, 1))
 			},
+			"receipt": func(l *Link) error {
+				return errors.Join(l.Send(1, make([]byte, 2*minLargePart)), l.WaitSent(1, 1))
+			},
 		} {
 			t.Run(name+"/"+what, func(t *testing.T) {
 				links, aborts := newMesh(t, 2, cfg)
@@ -214,6 +217,9 @@ func TestDeadPeer(t *testing.T) {
 			"recv": func(l *Link) error { return l.Recv(0, make([]byte, 1<<20)) },
 			"sent": func(l *Link) error {
 				return errors.Join(l.Send(0, make([]byte, 64<<20)), l.WaitSent(0, 1))
+			},
+			"receipt": func(l *Link) error {
+				return errors.Join(l.Send(0, make([]byte, 2*minLargePart)), l.WaitSent(0, 1))
 			},
 		} {
 			t.Run(name+"/"+what, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package tcp
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -19,8 +20,8 @@ import (
 // directions. It alternates between one-way and two-way traffic for at least two rounds, and returns the best rate,
 // because other load can only lower it. It adds rounds, up to six, while the two rates are inconsistent.
 //
-// The sockets are configured like those of a Link. The threads only send and receive buffers that stay in their
-// caches.
+// The sockets are configured like those of a Link, and the data is spliced like its large parts. The threads only send
+// and receive buffers that stay in their caches.
 func MeasureLoopback(addr netip.Addr, d time.Duration) (host.Rate, error) {
 	var one, both float64
 	for turn := 0; turn < 2 || turn < maxLoopbackRounds && inconsistent(one, both); turn++ {
@@ -62,19 +63,7 @@ func loopbackRate(addr netip.Addr, d time.Duration, duplex bool) (gbps float64, 
 		all.Go(func() {
 			runtime.LockOSThread()
 			host.Pin(host.AllowedCPUs(), side) // never unlocked, so the thread exits with the goroutine
-			buf := make([]byte, maxBurst)
-			for !stop.Load() && errs[side] == nil {
-				sent, received := 0, 0
-				if duplex || side == 0 {
-					sent, errs[side] = ignoreWouldBlock(sendSome(fd, buf))
-				}
-				if errs[side] == nil && (duplex || side == 1) {
-					received, errs[side] = ignoreWouldBlock(recvSome(fd, unsafe.Pointer(&buf[0]), len(buf)))
-				}
-				if got.Add(int64(received)); sent+received == 0 {
-					host.Yield()
-				}
-			}
+			errs[side] = streamUntil(&stop, fd, duplex || side == 0, duplex || side == 1, &got)
 		})
 	}
 	gbps = host.BestWindow(&got, d)
@@ -87,6 +76,32 @@ func loopbackRate(addr netip.Addr, d time.Duration, duplex bool) (gbps float64, 
 		return 0, fmt.Errorf("loopback stream at %s: %w", addr, err)
 	}
 	return gbps, nil
+}
+
+// streamUntil sends, receives or does both until stop is set. It adds the bytes that it receives to got.
+func streamUntil(stop *atomic.Bool, fd int, sends, receives bool, got *atomic.Int64) error {
+	const hugePageBytes = 2 << 20
+	mem, err := host.AllocData(2*hugePageBytes, true) // contains a whole huge page, wherever it starts
+	if err != nil {
+		return err
+	}
+	defer mem.Free()
+	out, in := mem.Span(hugePageBytes-maxBurst, maxBurst), mem.Span(hugePageBytes, maxBurst)
+	var pipe pipe
+	defer pipe.close()
+	for !stop.Load() && err == nil {
+		sent, received := 0, 0
+		if sends {
+			sent, err = ignoreWouldBlock(pipe.send(fd, out))
+		}
+		if receives && err == nil {
+			received, err = ignoreWouldBlock(recvSome(fd, unsafe.Pointer(&in[0]), len(in)))
+		}
+		if got.Add(int64(received)); sent+received == 0 {
+			host.Yield()
+		}
+	}
+	return err
 }
 
 // ignoreWouldBlock converts the result of a non-blocking call, treating EAGAIN and EINTR as 0 bytes.
@@ -102,12 +117,15 @@ func ignoreWouldBlock(n int, errno syscall.Errno) (int, error) {
 
 // loopbackPair returns both ends of a TCP connection from this process to itself.
 func loopbackPair(addr netip.Addr) (fds [2]int, err error) {
-	ln, err := net.Listen("tcp", netip.AddrPortFrom(addr, 0).String())
+	control := Config{}.setSocketOptions
+	listener, dialer := net.ListenConfig{Control: control}, net.Dialer{Control: control}
+	listener.SetMultipathTCP(false)
+	ln, err := listener.Listen(context.Background(), "tcp", netip.AddrPortFrom(addr, 0).String())
 	if err != nil {
 		return fds, err
 	}
 	defer ln.Close()
-	a, err := net.Dial("tcp", ln.Addr().String())
+	a, err := dialer.Dial("tcp", ln.Addr().String())
 	if err != nil {
 		return fds, err
 	}

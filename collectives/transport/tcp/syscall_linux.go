@@ -3,18 +3,42 @@ package tcp
 import (
 	"fmt"
 	"net"
+	"net/netip"
 	"syscall"
 	"unsafe"
+
+	"golang.org/x/sys/unix"
 )
 
 // The system calls of the data path are raw, bypassing the Go scheduler, because none takes longer than copying
 // maxBurst bytes.
 
 // sendSome writes as much of p as the socket accepts without blocking.
-func sendSome(fd int, p []byte) (int, syscall.Errno) {
+func sendSome(fd int, p []byte, flags uintptr) (int, syscall.Errno) {
 	n, _, errno := syscall.RawSyscall6(syscall.SYS_SENDTO, uintptr(fd), uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)),
-		syscall.MSG_DONTWAIT|syscall.MSG_NOSIGNAL, 0, 0)
+		syscall.MSG_DONTWAIT|syscall.MSG_NOSIGNAL|flags, 0, 0)
 	return int(n), errno
+}
+
+// vmspliceSome puts references to as much of p as fits into a pipe.
+func vmspliceSome(pipe int, p []byte) (int, syscall.Errno) {
+	span := syscall.Iovec{Base: unsafe.SliceData(p)}
+	span.SetLen(len(p))
+	n, _, errno := syscall.RawSyscall6(syscall.SYS_VMSPLICE, uintptr(pipe), uintptr(unsafe.Pointer(&span)), 1, unix.SPLICE_F_NONBLOCK, 0, 0)
+	return int(n), errno
+}
+
+// spliceSome moves up to n bytes from a pipe to a non-blocking socket. If the peer has closed, it also raises SIGPIPE,
+// which Go ignores.
+func spliceSome(pipe, fd, n int) (int, syscall.Errno) {
+	moved, _, errno := syscall.RawSyscall6(syscall.SYS_SPLICE, uintptr(pipe), 0, uintptr(fd), 0, uintptr(n), unix.SPLICE_F_NONBLOCK)
+	return int(moved), errno
+}
+
+// sendBufferBytes returns the current size of a socket's send buffer, which the kernel grows with the congestion window.
+func sendBufferBytes(fd int) int {
+	n, _ := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF) // 0 after an error
+	return n
 }
 
 // recvSome reads up to n bytes without blocking. It returns 0 at the end of the stream.
@@ -65,7 +89,8 @@ func detach(c *net.TCPConn) (int, error) {
 }
 
 // setSocketOptions sets the buffer sizes. They determine the window scale, so they must be set before connecting.
-func (c Config) setSocketOptions(_, _ string, raw syscall.RawConn) error {
+// So must Reno, where the address shows that it applies: a connection that starts with BBR keeps its pacing timers.
+func (c Config) setSocketOptions(_, address string, raw syscall.RawConn) error {
 	var err error
 	set := func(fd uintptr, opt, v int) {
 		if v > 0 && err == nil {
@@ -75,6 +100,9 @@ func (c Config) setSocketOptions(_, _ string, raw syscall.RawConn) error {
 	cerr := raw.Control(func(fd uintptr) {
 		set(fd, syscall.SO_SNDBUF, c.SndBuf)
 		set(fd, syscall.SO_RCVBUF, c.RcvBuf)
+		if at, err := netip.ParseAddrPort(address); err == nil && at.Addr().IsLoopback() {
+			useReno(int(fd))
+		}
 	})
 	if err != nil {
 		return fmt.Errorf("socket buffers: %w", err)
