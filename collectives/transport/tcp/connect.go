@@ -64,7 +64,7 @@ func (l *Link) Connect(ctx context.Context, peers []Peer) error {
 		}
 	}
 	each := l.cfg.connections()
-	conns := make([]*net.TCPConn, len(missing)*each)
+	conns := make([]*conn, len(missing)*each)
 	errs := make([]error, len(conns))
 	dials := make(chan struct{}, maxConcurrentDials)
 	var wg sync.WaitGroup
@@ -124,7 +124,7 @@ func (l *Link) watchAbort(ctx context.Context, stop context.CancelCauseFunc) {
 }
 
 // establish dials or accepts one connection to the peer.
-func (l *Link) establish(ctx context.Context, p Peer, socket int, dials chan struct{}, need int) (*net.TCPConn, error) {
+func (l *Link) establish(ctx context.Context, p Peer, socket int, dials chan struct{}, need int) (*conn, error) {
 	if p.Rank < l.rank {
 		c, err := l.listener.take(ctx, connKey{p.Rank, l.rank, socket})
 		if err != nil {
@@ -164,7 +164,7 @@ func (l *Link) establish(ctx context.Context, p Peer, socket int, dials chan str
 }
 
 // dial makes one attempt. again reports whether a retry may succeed.
-func (l *Link) dial(ctx context.Context, p Peer, h hello) (c *net.TCPConn, again bool, err error) {
+func (l *Link) dial(ctx context.Context, p Peer, h hello) (_ *conn, again bool, err error) {
 	d := net.Dialer{Control: l.cfg.setSocketOptions}
 	from := l.cfg.Source
 	if l.cfg.Via != nil {
@@ -173,7 +173,7 @@ func (l *Link) dial(ctx context.Context, p Peer, h hello) (c *net.TCPConn, again
 	if from.IsValid() && from.Unmap().Is4() == p.Addr.Addr().Unmap().Is4() {
 		d.LocalAddr = &net.TCPAddr{IP: from.AsSlice(), Zone: from.Zone()}
 	}
-	conn, err := d.DialContext(ctx, "tcp", p.Addr.String())
+	c, err := d.DialContext(ctx, "tcp", p.Addr.String())
 	if err != nil {
 		again = !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.EADDRNOTAVAIL)
 		if errors.Is(err, syscall.ECONNREFUSED) {
@@ -181,11 +181,12 @@ func (l *Link) dial(ctx context.Context, p Peer, h hello) (c *net.TCPConn, again
 		}
 		return nil, again, err
 	}
-	if again, err = h.handshake(ctx, conn); err != nil {
-		conn.Close()
+	h.local = isLocal(c)
+	if again, err = h.handshake(ctx, c); err != nil {
+		c.Close()
 		return nil, again, err
 	}
-	return conn.(*net.TCPConn), false, nil
+	return &conn{c.(*net.TCPConn), h.local}, false, nil
 }
 
 // handshake sends the hello and reads the reply.
@@ -206,7 +207,7 @@ func (h hello) handshake(ctx context.Context, c net.Conn) (again bool, err error
 }
 
 // adopt turns connections into streams. If err is not nil, it closes them instead.
-func (l *Link) adopt(peers []Peer, conns []*net.TCPConn, err error) error {
+func (l *Link) adopt(peers []Peer, conns []*conn, err error) error {
 	for i, c := range conns {
 		if err != nil {
 			if c != nil {
@@ -217,21 +218,20 @@ func (l *Link) adopt(peers []Peer, conns []*net.TCPConn, err error) error {
 		p := peers[i/l.cfg.connections()]
 		at := l.peers[p.Rank]
 		if at == nil {
-			at = &peerConns{me: l.rank, rank: p.Rank, addr: p.Addr.String()}
+			at = &peerConns{me: l.rank, rank: p.Rank, addr: p.Addr.String(), local: c.local}
 			l.peers[p.Rank] = at
 		}
 		c.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: 10 * time.Second, Interval: 5 * time.Second, Count: 3})
 		c.SetNoDelay(true)
-		local := isLocal(c)
 		var fd int
-		if fd, err = detach(c); err != nil {
+		if fd, err = detach(c.TCPConn); err != nil {
 			err = at.wrapError(withFileLimit(err, len(conns)))
 			continue
 		}
-		if local {
+		if c.local {
 			useReno(fd)
 		}
-		s := &stream{fd: fd, peer: at, pipe: &l.pipe, local: local}
+		s := &stream{fd: fd, peer: at, pipe: &l.pipe}
 		if t := i % l.cfg.Sockets % l.cfg.Threads; t > 0 {
 			s.driver = l.helpers[t-1]
 			s.pipe = &s.driver.pipe

@@ -11,7 +11,7 @@ import (
 // A connection starts with a hello from the lower rank and a reply from the higher one. After that it carries only
 // spans, and the headers and receipts of large ones. All numbers are little-endian.
 //
-//	hello:  magic[8] version:2 sockets:2 socket:2 0:2 from:4 to:4 stripe:4 0:4 token[32]
+//	hello:  magic[8] version:2 sockets:2 socket:2 local:1 0:1 from:4 to:4 stripe:4 0:4 token[32]
 //	reply:  magic[8] version:2 status:2 detail:4
 const (
 	protocolVersion = 4
@@ -29,9 +29,10 @@ var (
 // hello is the first message of the dialling rank.
 type hello struct {
 	version         uint16
-	sockets, socket int // sockets per peer and direction; index of this one among all lanes
-	from, to        int // global ranks
-	stripe          int // bytes; both sides must stripe spans identically
+	sockets, socket int  // sockets per peer and direction; index of this one among all lanes
+	from, to        int  // global ranks
+	stripe          int  // bytes; both sides must stripe spans identically
+	local           bool // both ends are on one machine; the dialling rank decides, because with NAT the two may disagree
 	token           [32]byte
 }
 
@@ -41,7 +42,11 @@ func (h hello) encode() []byte {
 	b = binary.LittleEndian.AppendUint16(b, h.version)
 	b = binary.LittleEndian.AppendUint16(b, uint16(h.sockets))
 	b = binary.LittleEndian.AppendUint16(b, uint16(h.socket))
-	b = append(b, 0, 0)
+	local := byte(0)
+	if h.local {
+		local = 1
+	}
+	b = append(b, local, 0)
 	b = binary.LittleEndian.AppendUint32(b, uint32(h.from))
 	b = binary.LittleEndian.AppendUint32(b, uint32(h.to))
 	b = binary.LittleEndian.AppendUint32(b, uint32(h.stripe))
@@ -63,7 +68,7 @@ func parseHello(b []byte) (h hello, err error) {
 	h.socket = int(binary.LittleEndian.Uint16(b[12:]))
 	from, to, stripe := binary.LittleEndian.Uint32(b[16:]), binary.LittleEndian.Uint32(b[20:]), binary.LittleEndian.Uint32(b[24:])
 	switch {
-	case b[14]|b[15]|b[28]|b[29]|b[30]|b[31] != 0:
+	case b[14]>>1|b[15]|b[28]|b[29]|b[30]|b[31] != 0:
 		return h, fmt.Errorf("hello: reserved bytes are set")
 	case h.sockets < 1 || h.sockets > maxSockets || h.socket >= numLanes*h.sockets:
 		return h, fmt.Errorf("hello: socket %d of %d", h.socket, numLanes*h.sockets)
@@ -73,6 +78,7 @@ func parseHello(b []byte) (h hello, err error) {
 		return h, fmt.Errorf("hello: stripes of %d bytes", stripe)
 	}
 	h.from, h.to, h.stripe = int(from), int(to), int(stripe)
+	h.local = b[14] == 1
 	copy(h.token[:], b[32:])
 	return h, nil
 }

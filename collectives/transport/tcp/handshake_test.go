@@ -7,7 +7,7 @@ import (
 )
 
 func sampleHello() hello {
-	h := hello{version: protocolVersion, sockets: 4, socket: 3, from: 7, to: 4095, stripe: 64 << 10}
+	h := hello{version: protocolVersion, sockets: 4, socket: 3, from: 7, to: 4095, stripe: 64 << 10, local: true}
 	copy(h.token[:], "0123456789abcdef0123456789abcdef")
 	return h
 }

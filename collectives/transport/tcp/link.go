@@ -33,6 +33,7 @@ var _ transport.Link = (*Link)(nil)
 type peerConns struct {
 	me, rank int
 	addr     string
+	local    bool      // is on this machine
 	streams  []*stream // lane by lane
 	spans    uint64
 	out, in  int // parts sent and received, which select the next stream
@@ -95,7 +96,7 @@ func (l *Link) Send(peer int, p []byte) error {
 	}
 	size, parts := l.cfg.stripe(len(p))
 	to.maxOut = max(to.maxOut, len(p))
-	large := size >= minLargePart
+	large := to.isLarge(size)
 	lane := to.lane(laneOf(len(p), large, l.rank < peer))
 	for i := range parts {
 		s := lane[to.out%len(lane)]
@@ -167,7 +168,7 @@ type postedRecv struct {
 func (l *Link) postRecv(from *peerConns, dst, a unsafe.Pointer, n int, k *reduce.Kernels) postedRecv {
 	size, parts := l.cfg.stripe(n)
 	from.maxIn = max(from.maxIn, n)
-	large := size >= minLargePart
+	large := from.isLarge(size)
 	lane, at := from.lane(laneOf(n, large, from.rank < l.rank)), from.in
 	for i := range parts {
 		s := lane[(at+i)%len(lane)]

@@ -29,11 +29,17 @@ type Listener struct {
 	extra      []*net.TCPListener // added by Also
 
 	mu         sync.Mutex
-	pending    map[connKey]*net.TCPConn // accepted but not yet taken by their rank; nil if reserved or taken
-	changed    chan struct{}            // closed and replaced when a connection is added to pending
-	lastErr    error                    // last reason for which a connection failed
+	pending    map[connKey]*conn // accepted but not yet taken by their rank; nil if reserved or taken
+	changed    chan struct{}     // closed and replaced when a connection is added to pending
+	lastErr    error             // last reason for which a connection failed
 	handshakes [maxHandshakes]*net.TCPConn
 	next       int
+}
+
+// conn is a connection after its handshake.
+type conn struct {
+	*net.TCPConn
+	local bool // see hello
 }
 
 // connKey identifies one connection of a launch.
@@ -46,7 +52,7 @@ func Listen(addr netip.AddrPort, token [32]byte, ranks []int, cfg Config) (*List
 	if err != nil {
 		return nil, err
 	}
-	l := &Listener{cfg: cfg, token: token, localRanks: map[int]bool{}, pending: map[connKey]*net.TCPConn{}, changed: make(chan struct{})}
+	l := &Listener{cfg: cfg, token: token, localRanks: map[int]bool{}, pending: map[connKey]*conn{}, changed: make(chan struct{})}
 	for _, r := range ranks {
 		l.localRanks[r] = true
 	}
@@ -169,7 +175,7 @@ func (l *Listener) handshake(c *net.TCPConn, slot int) {
 		c.SetDeadline(time.Time{})
 		kept = true
 		l.mu.Lock()
-		l.pending[key] = c
+		l.pending[key] = &conn{c, h.local}
 		l.signal()
 		l.mu.Unlock()
 	}
@@ -206,7 +212,7 @@ func (l *Listener) signal() {
 }
 
 // take waits for a connection and passes its ownership to the caller.
-func (l *Listener) take(ctx context.Context, k connKey) (*net.TCPConn, error) {
+func (l *Listener) take(ctx context.Context, k connKey) (*conn, error) {
 	for {
 		l.mu.Lock()
 		c, changed, trouble := l.pending[k], l.changed, l.lastErr

@@ -30,12 +30,20 @@ type header struct {
 	spliced int // its value
 }
 
+// isLarge reports whether parts of n bytes are large enough that some of their bytes may be spliced.
+func (p *peerConns) isLarge(n int) bool {
+	if !p.local {
+		n -= minCopiedTail
+	}
+	return n >= minLargePart
+}
+
 // bytesToSplice returns how many of the first bytes of a large part to splice.
 //
 // Over a network, the rest fills the send buffer and is copied. The receipt is then back by the time that the last byte
 // fits into the buffer, so waiting for it does not leave the link idle, however long the round trip.
 func (s *stream) bytesToSplice(n int) int {
-	if !s.local {
+	if !s.peer.local {
 		n -= max(minCopiedTail, sendBufferBytes(s.fd))
 	}
 	if n < minLargePart || !s.pipe.availableTo(s.fd) {

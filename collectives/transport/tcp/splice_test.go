@@ -22,11 +22,8 @@ import (
 func overNetwork(links []*Link) {
 	for _, l := range links {
 		for _, p := range l.peers {
-			if p == nil {
-				continue
-			}
-			for _, s := range p.streams {
-				s.local = false
+			if p != nil {
+				p.local = false
 			}
 		}
 	}
@@ -108,7 +105,13 @@ func TestBytesToSplice(t *testing.T) {
 	if got := s.bytesToSplice(minLargePart); got != minLargePart {
 		t.Errorf("on one machine: %d of %d bytes", got, minLargePart)
 	}
+	if !links[1].peers[0].isLarge(minLargePart) {
+		t.Error("the accepting rank does not know that its peer is local")
+	}
 	overNetwork(links)
+	if p := s.peer; p.isLarge(4<<20+minLargePart-1) || !p.isLarge(4<<20+minLargePart) {
+		t.Error("over a network, a part is large if it exceeds 4 MiB by minLargePart")
+	}
 	for _, buffer := range []int{64 << 10, 8 << 20} {
 		// Only root can exceed net.core.wmem_max. Others test a small buffer twice.
 		_ = syscall.SetsockoptInt(s.fd, syscall.SOL_SOCKET, syscall.SO_SNDBUF, buffer)

@@ -45,7 +45,6 @@ type stream struct {
 	peer   *peerConns
 	driver *helperThread // nil for the rank's thread
 	pipe   *pipe         // the driver's
-	local  bool          // both ends are on this machine
 
 	mu      sync.Mutex // guards queue, first, count and written
 	queue   []txPart   // ring buffer
