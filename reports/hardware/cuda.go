@@ -101,8 +101,20 @@ func CUDAErrorOf(code int) (e CUDAError, ok bool) {
 // namesCUDA matches what precedes the text of an error: "CUDA ", "Cuda failure 2 '" or "CUDA-capable devices are ".
 var namesCUDA = lazyregexp.New(`(?i)\b(?:cuda|hip)(?: $| failure\b| error\b|-capable)`)
 
+var mayHaveCUDAError = lazyregexp.AnyWord(cudaErrorWords()...)
+
+func cudaErrorWords() (words []string) {
+	for _, e := range cudaErrors {
+		words = append(append(words, e.text), e.names...)
+	}
+	return words
+}
+
 // CUDAErrorIn returns the error that a line reports, whichever program printed it.
 func CUDAErrorIn(line string) (e CUDAError, ok bool) {
+	if !mayHaveCUDAError(line) {
+		return e, false
+	}
 	for i := range cudaErrors {
 		e := &cudaErrors[i]
 		before, _, hasText := strings.Cut(line, e.text)

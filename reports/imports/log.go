@@ -89,6 +89,9 @@ func (l *logReader) process(label string) *process {
 
 // parseLine removes NCCL's messages and all prefixes from a line, and passes the rest to its process.
 func (l *logReader) parseLine(line []byte) {
+	if isKernelMessage(line) {
+		return
+	}
 	line = l.job.NCCL.Parse(line, l.LineNo) // most of a large log is NCCL's
 	if len(line) == 0 {
 		return

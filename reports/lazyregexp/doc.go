@@ -1,7 +1,7 @@
 // Package lazyregexp provides regular expressions that are compiled on first use. The parsers have hundreds of
 // patterns. Compiling them all would dominate busbw's start-up time, and every launch starts a process.
 //
-// The string methods first apply a prefilter, which rejects most lines that cannot match.
+// The methods first apply a prefilter, which rejects most lines that cannot match.
 //
 // This package is not API. Other programs use package reports.
 package lazyregexp

@@ -12,31 +12,36 @@ import (
 // prefilter rejects lines that a pattern cannot match. Each line of a long log is tested against a hundred patterns,
 // and a substring search is much faster than a match.
 type prefilter struct {
-	start startSet
-	needs []anyOf
+	tests []func(line string) bool // the cheapest first
 }
 
-// maxSearched is the length of the longest text that is searched for words. On a whole file, the pattern itself may
-// fail sooner.
+// maxSearched is the length of the longest text that is filtered. On a whole file, the pattern itself may fail sooner.
 const maxSearched = 16 << 10
 
 func newPrefilter(expr string) *prefilter {
+	s := &prefilter{}
 	re, err := syntax.Parse(expr, syntax.Perl)
 	if err != nil {
-		return &prefilter{} // compiling it will panic
+		return s // compiling it will panic
 	}
-	return &prefilter{newStartSet(re), requiredWords(re)}
+	for _, words := range requiredWords(re) {
+		s.tests = append(s.tests, words.search())
+	}
+	automaton := sync.OnceValue(func() *automaton { return newAutomaton(re) })
+	at := len(s.tests)
+	if isAnchored(re) { // the automaton then mostly needs only a few characters
+		at = 0
+	}
+	s.tests = slices.Insert(s.tests, at, func(line string) bool { return automaton().mayMatch(line) })
+	return s
 }
 
 func (s *prefilter) passes(line string) bool {
-	if !s.start.fits(line) {
-		return false
-	}
 	if len(line) > maxSearched {
 		return true
 	}
-	for _, words := range s.needs {
-		if !words.in(line) {
+	for _, passes := range s.tests {
+		if !passes(line) {
 			return false
 		}
 	}
@@ -99,6 +104,19 @@ func (w word) in(line string) bool {
 	return false
 }
 
+// search returns a function that is true for each line with one of the words. Many words are searched for in one pass.
+func (a anyOf) search() func(line string) bool {
+	const maxSeparate = 3
+	if a.shortest() < 2 || len(a) <= maxSeparate {
+		return a.in
+	}
+	var texts []string
+	for _, w := range a {
+		texts = append(texts, w.text)
+	}
+	return AnyWord(texts...)
+}
+
 func (a anyOf) in(line string) bool {
 	for _, w := range a {
 		if w.in(line) {
@@ -107,104 +125,3 @@ func (a anyOf) in(line string) bool {
 	}
 	return false
 }
-
-// startSet holds, for a pattern that begins with ^, the ASCII characters that can appear at each of the first
-// positions after a line's indentation.
-type startSet [][utf8.RuneSelf]bool
-
-const startLen = 4
-
-func newStartSet(re *syntax.Regexp) (o startSet) {
-	prog, err := syntax.Compile(re.Simplify())
-	if err != nil || prog.StartCond()&syntax.EmptyBeginText == 0 {
-		return nil
-	}
-	next := []uint32{uint32(prog.Start)}
-	for len(o) < startLen {
-		takers, ends := reach(prog, next, len(o) == 0)
-		if ends {
-			break
-		}
-		var can [utf8.RuneSelf]bool
-		next = nil
-		for _, inst := range takers {
-			for c := range can {
-				can[c] = can[c] || inst.MatchRune(rune(c))
-			}
-			next = append(next, inst.Out)
-		}
-		o = append(o, can)
-	}
-	return o
-}
-
-// reach returns the instructions that can consume the next character, after any blanks if indent is set. ends
-// reports whether the pattern can match without another character.
-func reach(prog *syntax.Prog, todo []uint32, indent bool) (takers []*syntax.Inst, ends bool) {
-	seen := make([]bool, len(prog.Inst))
-	for ; len(todo) > 0; todo = todo[1:] {
-		if seen[todo[0]] {
-			continue
-		}
-		seen[todo[0]] = true
-		switch inst := &prog.Inst[todo[0]]; inst.Op {
-		case syntax.InstMatch:
-			return nil, true
-		case syntax.InstFail:
-		case syntax.InstAlt, syntax.InstAltMatch:
-			todo = append(todo, inst.Out, inst.Arg)
-		case syntax.InstCapture, syntax.InstEmptyWidth, syntax.InstNop:
-			todo = append(todo, inst.Out)
-		default:
-			takers = append(takers, inst)
-			if indent && (inst.MatchRune(' ') || inst.MatchRune('\t')) {
-				todo = append(todo, inst.Out)
-			}
-		}
-	}
-	return takers, false
-}
-
-func (o startSet) fits(line string) bool {
-	for len(o) > 0 && line != "" && (line[0] == ' ' || line[0] == '\t') {
-		line = line[1:]
-	}
-	if len(line) < len(o) {
-		return false
-	}
-	for i := range o {
-		if c := line[i]; c >= utf8.RuneSelf {
-			return true
-		} else if !o[i][c] {
-			return false
-		}
-	}
-	return true
-}
-
-// AnyWord returns a function that reports whether a line contains any of the words, ignoring case, in a single
-// pass. The words must be ASCII and have at least two characters.
-func AnyWord(words ...string) func(line string) bool {
-	index := sync.OnceValue(func() *[pairs][]string {
-		var by [pairs][]string
-		for _, w := range words {
-			by[pair(w)] = append(by[pair(w)], w)
-		}
-		return &by
-	})
-	return func(line string) bool {
-		for by := index(); len(line) > 1; line = line[1:] {
-			for _, w := range by[pair(line)] {
-				if len(line) >= len(w) && strings.EqualFold(line[:len(w)], w) {
-					return true
-				}
-			}
-		}
-		return false
-	}
-}
-
-const pairs = 32 * 32
-
-// pair hashes the first two characters of s, ignoring case.
-func pair(s string) int { return int(s[0]%32)*32 + int(s[1]%32) }

@@ -1,9 +1,12 @@
 package lazyregexp
 
 import (
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
+	"regexp/syntax"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -39,7 +42,7 @@ func TestPrefilterPassesMatches(t *testing.T) {
 
 func TestPrefilterWords(t *testing.T) {
 	s := newPrefilter(`(?i:red|green) (?:very )?(?:ripe|\d+) apples*`)
-	for line, want := range map[string]bool{"Green 7 apple": true, " apple RED": true, "blue ripe apples": false,
+	for line, want := range map[string]bool{"Green 7 apple": true, " apple RED": false, "blue ripe apples": false,
 		"red 7 Apples": false, "": false} {
 		if s.passes(line) != want {
 			t.Errorf("%q: want %v", line, want)
@@ -49,7 +52,8 @@ func TestPrefilterWords(t *testing.T) {
 
 func TestPrefilterStart(t *testing.T) {
 	s := newPrefilter(`^\s*[a-c]\d+[xy]`)
-	for line, want := range map[string]bool{" \ta1x": true, "b1234": true, "d1x": false, "a:x": false, "a1": false, " ": false} {
+	for line, want := range map[string]bool{" \ta1x": true, "b1234y": true, "b1234": false,
+		"d1x": false, "a:x": false, "a1": false, " ": false} {
 		if s.passes(line) != want {
 			t.Errorf("%q: want %v", line, want)
 		}
@@ -65,10 +69,10 @@ func TestPrefilterOfOddPatterns(t *testing.T) {
 		}
 	}
 	for _, expr := range []string{`^`, `^\s*$`, `^ a`, `^.a`, `(?s)^..B`, `(?m)^a`, `^a|B`, `(^a)?B`, `(?i)^Ab`, `(?i)µ`,
-		`^\x{fffd}a`, `^a{0,2}\b B`, `^[^a]+a`} {
+		`^\x{fffd}a`, `^a{0,2}\b B`, `^[^a]+a`, `$`, `a$`, `^a$|^B`, `(?m)a$\nB`, `(?:^| )a+B`, `a$ ?`, `aB|Ba| a|B |\ta`} {
 		p, re := New(expr), regexp.MustCompile(expr)
 		for _, l := range lines {
-			if p.MatchString(l) != re.MatchString(l) {
+			if want := re.MatchString(l); p.MatchString(l) != want || p.Match([]byte(l)) != want {
 				t.Fatalf("%s rejects %q", expr, l)
 			}
 		}
@@ -80,6 +84,40 @@ func TestAnyWord(t *testing.T) {
 	for line, want := range map[string]bool{"eth0: Link Down.": true, "3 UE": true, "link u": false, "5%": false, "": false} {
 		if has(line) != want {
 			t.Errorf("%q: want %v", line, want)
+		}
+	}
+}
+
+// A pattern with more states than an automaton keeps still finds its matches.
+func TestAutomatonIsBounded(t *testing.T) {
+	re, _ := syntax.Parse(`^a{300}b`, syntax.Perl)
+	a := newAutomaton(re)
+	if !a.mayMatch(strings.Repeat("a", 300)+"b") || a.mayMatch("aab") || len(a.states) > maxStates+1 {
+		t.Errorf("wrong answer, or too many states: %d", len(a.states))
+	}
+}
+
+func TestAnyWordAgreesWithSearch(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	text := func(n int) string {
+		b := make([]byte, n)
+		for i := range b {
+			b[i] = "abAB! "[random.IntN(6)] // ! has the hash of a
+		}
+		return string(b)
+	}
+	for range 500 {
+		words := make([]string, 1+random.IntN(12))
+		for i := range words {
+			words[i] = text(2 + random.IntN(8))
+		}
+		has := AnyWord(words...)
+		for range 20 {
+			line := text(random.IntN(8)) + words[random.IntN(len(words))][random.IntN(2):] + text(random.IntN(3))
+			want := slices.ContainsFunc(words, func(w string) bool { return strings.Contains(strings.ToLower(line), strings.ToLower(w)) })
+			if has(line) != want {
+				t.Fatalf("%q in %q: want %v", words, line, want)
+			}
 		}
 	}
 }

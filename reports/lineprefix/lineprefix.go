@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"cmp"
 	"strings"
+	"unsafe"
 
 	"busbw/reports/lazyregexp"
 )
@@ -80,7 +81,7 @@ func (k Kind) Cut(line string) (p Prefix, rest string, ok bool) {
 	if text == "" {
 		return Prefix{}, line, false
 	}
-	label, n := k.match([]byte(text[:min(len(text), maxPrefix)]))
+	label, n := k.match(unsafe.Slice(unsafe.StringData(text), min(len(text), maxPrefix))) // it only reads, and each line has many kinds
 	if n == 0 {
 		return Prefix{}, line, false
 	}

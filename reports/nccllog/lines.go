@@ -3,6 +3,7 @@ package nccllog
 import (
 	"cmp"
 	"strconv"
+	"strings"
 
 	"busbw/reports/lazyregexp"
 	"busbw/reports/lineprefix"
@@ -18,12 +19,18 @@ var (
 )
 
 func originOf(line string) lineprefix.Origin {
+	if !strings.Contains(line, " NCCL ") { // spares a copy
+		return lineprefix.Origin{}
+	}
 	head, _, _ := split([]byte(line))
 	return lineprefix.ParseOrigin(head, "")
 }
 
 // IsMessage reports whether NCCL wrote a line, or the end of it.
 func IsMessage(line string) bool {
+	if !strings.Contains(line, "NCCL ") { // spares a copy
+		return false
+	}
 	_, level, _ := split([]byte(line))
 	return level != ""
 }

@@ -331,7 +331,8 @@ func (c checker) input(s section.Section) (x section.Section, ok bool) {
 		return s, true
 	}
 	x = section.Section{Node: s.Node, Heading: s.Heading, Unlabelled: s.Unlabelled}
-	x.Lines = sliceutil.Filter(s.Lines, func(l string) bool { return section.ContainsAny(l, c.keywords) })
+	present := sliceutil.Filter(c.keywords, func(word string) bool { return s.Mentions(word) })
+	x.Lines = sliceutil.Filter(s.Lines, func(l string) bool { return section.ContainsAny(l, present) })
 	return x, true
 }
 

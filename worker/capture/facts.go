@@ -9,6 +9,7 @@ import (
 	"busbw/reports/lazyregexp"
 	"busbw/worker/capture/ib"
 	"busbw/worker/capture/nvidia"
+	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )
 
@@ -41,15 +42,7 @@ func collectFacts(all []parsedSection) map[string]map[string]string {
 	have := inventory{}
 	for _, s := range all {
 		have.addGPUs(s)
-		var firmware, drivers, mtus, rates []string
-		for _, l := range s.Lines {
-			if m := firmwareLine.FindStringSubmatch(l); m != nil {
-				firmware = append(firmware, m[1]+m[2])
-			}
-			if m := driverLine.FindStringSubmatch(l); m != nil {
-				drivers = append(drivers, m[1])
-			}
-		}
+		var mtus, rates []string
 		for _, p := range s.ports.List {
 			have.addPort(p)
 			if p.State != ib.StateActive || p.Switches {
@@ -62,8 +55,8 @@ func collectFacts(all []parsedSection) map[string]map[string]string {
 				rates = append(rates, fmt.Sprintf("%g Gb/s", p.Gbps))
 			}
 		}
-		put(s.Node, "firmware of RDMA devices", firmware)
-		put(s.Node, "NVIDIA driver", drivers)
+		put(s.Node, "firmware of RDMA devices", findVersions(s.Section, firmwareLine, "fw", "Firmware version"))
+		put(s.Node, "NVIDIA driver", findVersions(s.Section, driverLine, "Driver Version"))
 		put(s.Node, "RDMA MTU", mtus)
 		put(s.Node, "RDMA port rates", rates)
 		put(s.Node, "NVLinks between two GPUs, at most", s.matrices.MaxNVLinks())
@@ -105,6 +98,19 @@ func collectFacts(all []parsedSection) map[string]map[string]string {
 		put(of.node, of.fact, []string{fmt.Sprint(len(names))})
 	}
 	return out
+}
+
+// findVersions returns the version in each line that matches a pattern. Each such line has one of the words.
+func findVersions(s section.Section, pattern *lazyregexp.Pattern, words ...string) (versions []string) {
+	if !s.Mentions(words...) {
+		return nil
+	}
+	for _, l := range s.Lines {
+		if m := pattern.FindStringSubmatch(l); m != nil {
+			versions = append(versions, strings.Join(m[1:], ""))
+		}
+	}
+	return versions
 }
 
 // inventory holds the names of the parts of which all nodes should have the same number. Each program has its own

@@ -69,16 +69,17 @@ type device struct {
 	host, bus, name         string
 }
 
-var deviceLine = lazyregexp.New(`Rank\s+(\d{1,7})\s+(?:Group\s+(\d{1,7})\s+)?(?:Pid\s+(\d{1,10})\s+)?(?:on\s+(.{1,300}?)\s+` +
-	`|uses\s+)device` +
-	`\s+(\d{1,5})\s+\[([^\]]{1,40})\]\s*(.{0,200})`)
+// deviceLine leaves the lengths of its texts to parseDevice, because long counted repetitions make a match several times slower.
+var deviceLine = lazyregexp.New(`Rank\s+(\d{1,7})\s+(?:Group\s+(\d{1,7})\s+)?(?:Pid\s+(\d{1,10})\s+)?(?:on\s+(.+?)\s+|uses\s+)device` +
+	`\s+(\d{1,5})\s+\[([^\]]+)\]\s*`)
 
 func parseDevice(line []byte) (d device, ok bool) {
 	if !bytes.Contains(line, []byte("Rank ")) || !bytes.Contains(line, []byte(" device ")) {
 		return d, false
 	}
+	const maxHost, maxBus, maxName = 300, 40, 200 // bytes
 	m := deviceLine.FindSubmatch(line)
-	if m == nil {
+	if m == nil || len(m[4]) > maxHost || len(m[6]) > maxBus {
 		return d, false
 	}
 	d.rank, _ = token.Int(m[1])
@@ -89,7 +90,8 @@ func parseDevice(line []byte) (d device, ok bool) {
 	}
 	d.host = strings.Join(strings.Fields(string(m[4])), " ")
 	d.index, _ = token.Int(m[5])
-	d.bus, d.name = string(m[6]), strings.TrimSpace(string(m[7]))
+	_, name, _ := bytes.Cut(line, m[0])
+	d.bus, d.name = string(m[6]), strings.TrimSpace(strings.ToValidUTF8(string(name[:min(len(name), maxName)]), ""))
 	return d, true
 }
 

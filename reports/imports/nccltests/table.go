@@ -66,6 +66,10 @@ var headerWords = map[string]bool{"size": true, "bytes": true, "count": true, "N
 
 // parseHeader parses the line of column names. ok is false for any other line.
 func parseHeader(f [][]byte) (l layout, ok bool) {
+	isSize := func(w []byte) bool { return bytes.Contains(w, []byte("size")) || bytes.Contains(w, []byte("bytes")) }
+	if !slices.ContainsFunc(f, isSize) { // most lines, which need no copy of their words
+		return l, false
+	}
 	var names []string
 	known := 0
 	for i, w := range f {

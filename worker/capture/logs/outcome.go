@@ -52,13 +52,17 @@ func (j *Job) outcomeOf(s section.Section, i int) outcome {
 func (j *Job) checkWithOutcome(s section.Section, check func(section.Section) []record.Finding, refuted func(id string) bool) (
 	found []record.Finding,
 ) {
+	first := 0 // the first line with an outcome
+	for first < len(s.Lines) && j.outcomeOf(s, first) == undecided {
+		first++
+	}
+	if first == len(s.Lines) {
+		return check(s)
+	}
 	var lines [outcomes][]string
 	for i, l := range s.Lines {
 		o := j.outcomeOf(s, i)
 		lines[o] = append(lines[o], l)
-	}
-	if len(lines[undecided]) == len(s.Lines) {
-		return check(s)
 	}
 	type key struct {
 		id, subject, got string

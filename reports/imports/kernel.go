@@ -1,0 +1,46 @@
+package imports
+
+import (
+	"bytes"
+	"slices"
+
+	"busbw/reports/lazyregexp"
+)
+
+// A kernel log can be far longer than the job's log that it is saved with, and none of the parsers reads its messages.
+
+// mayBeOfJob finds what a program may have printed with the same prefix, as cloud-init does on a console.
+var mayBeOfJob = lazyregexp.AnyWord("]: ", "ccl", "cuda", "mpi", "test", "_perf", "error", "fail", "fault")
+
+// isKernelMessage reports whether a line is from the kernel's log, and says nothing about a job.
+func isKernelMessage(line []byte) bool {
+	message := cutKernelPrefix(line)
+	beginsWithLetter := len(message) > 0 && message[0]|0x20 >= 'a' && message[0]|0x20 <= 'z' // unlike the rows and headings of a test
+	return beginsWithLetter && !mayBeOfJob(string(message))
+}
+
+// cutKernelPrefix returns what follows the prefix of dmesg, syslog or journalctl, or nil if the line has none.
+func cutKernelPrefix(line []byte) []byte {
+	const maxHeader = 128 // bytes; a time and a host name
+	if at := bytes.Index(line[:min(len(line), maxHeader)], []byte(" kernel: ")); at >= 0 {
+		line = line[at+len(" kernel: "):]
+		if !bytes.HasPrefix(line, []byte("[")) {
+			return line
+		}
+	}
+	if len(line) == 0 || line[0] != '[' {
+		return nil
+	}
+	stamp, message, _ := bytes.Cut(line[1:], []byte("] "))
+	seconds, micros, _ := bytes.Cut(bytes.TrimLeft(stamp, " "), []byte("."))
+	isUptime := len(micros) == len("000000") && isDigits(seconds) && isDigits(micros)
+	isDate := len(stamp) == len("Mon Nov 30 10:00:00 2026") && stamp[3] == ' ' && stamp[13] == ':' && isDigits(stamp[20:]) // dmesg -T
+	if !isUptime && !isDate {
+		return nil
+	}
+	return message
+}
+
+func isDigits(t []byte) bool {
+	return len(t) > 0 && !slices.ContainsFunc(t, func(c byte) bool { return c < '0' || c > '9' })
+}
