@@ -454,6 +454,13 @@ bench-bare: build ## speed beside a bare exchange, and beside another build
 	go test -C worker/runner -count=1 -timeout 60m -run TestBesideBare -busbw $(CURDIR)/bin/busbw$(addprefix $(comma),$(abspath $(BEFORE))) $(BENCH)
 comma := ,
 
+# One run of each command on files and models, at two sizes (docs/evidence/speed.md). BEFORE=path measures another build beside it,
+# and BENCH=compare selects rows.
+.PHONY: bench-commands
+bench-commands: build ## CPU time and peak memory of the commands, beside another build
+	go test -C cmd/busbw/costtest -vet=off -timeout 60m -run '^$$' -bench 'Commands/$(BENCH)' -benchtime 1x \
+	  -busbw $(CURDIR)/bin/busbw $(addprefix -before ,$(abspath $(BEFORE)))
+
 # Real workers in network namespaces, on shaped links (docs/evidence/speed.md). BENCH=/4x2 selects rows, and WIRE takes the flags
 # -wire-rate, -wire-burst, -wire-bytes and -wire-tcp.
 .PHONY: bench-wire
