@@ -17,6 +17,9 @@ import (
 func fields(t reflect.Type, prefix string) (names []string) {
 	for i := range t.NumField() {
 		f := t.Field(i)
+		if !f.IsExported() {
+			continue
+		}
 		n, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		names = append(names, prefix+n)
 		if f.Type.Kind() == reflect.Pointer && f.Type.Elem().Kind() == reflect.Struct {

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Params are the parameters of a schedule, apart from operation and algorithm.
@@ -79,7 +80,9 @@ func chainOnRails(build func(Params, Shape) (Schedule, error)) *algorithm {
 }
 
 // algorithms returns the table of all algorithms. The simplest one of each operation comes first.
-func algorithms() []algorithm {
+var algorithms = sync.OnceValue(newAlgorithms)
+
+func newAlgorithms() []algorithm {
 	return []algorithm{
 		{
 			op: AllReduce, name: "ring", build: ringOf(AllReduce), onRails: ringOnRails(AllReduce),

@@ -115,9 +115,9 @@ func samplesOf(r record.Result) (samples []Sample) {
 
 // lastLaunch returns the pair tests of the last launch that has any.
 func lastLaunch(results []record.Result) (tests []record.Result) {
-	for _, r := range slices.Backward(results) {
-		if r.Scope == Scope && len(r.Pairs) > 0 && (tests == nil || r.Run == tests[0].Run && r.Launch == tests[0].Launch) {
-			tests = append(tests, r)
+	for i := len(results) - 1; i >= 0; i-- {
+		if r := &results[i]; r.Scope == Scope && len(r.Pairs) > 0 && (tests == nil || r.Run == tests[0].Run && r.Launch == tests[0].Launch) {
+			tests = append(tests, *r)
 		}
 	}
 	slices.Reverse(tests)

@@ -51,7 +51,7 @@ func addExpectation(c *conclusion.Conclusion, results []record.Result, limits Li
 	if !c.OK() || c.Expected != "" {
 		return
 	}
-	tests := sliceutil.Filter(results, func(r record.Result) bool {
+	tests := sliceutil.View(results, func(r record.Result) bool {
 		isCollective := usesNCCL(&r) && len(r.Seconds) > 0
 		hasMovedData := r.Error == "" && r.Bytes > 0
 		return r.IsImported() && hasMovedData && (isCollective || isPortTest(&r))
@@ -61,9 +61,9 @@ func addExpectation(c *conclusion.Conclusion, results []record.Result, limits Li
 		nodes, ranks int
 		isPortTest   bool
 	}
-	setupOf := func(r record.Result) setup { return setup{r.GPUModelName(), r.Nodes, r.Ranks, isPortTest(&r)} }
+	setupOf := func(r *record.Result) setup { return setup{r.GPUModelName(), r.Nodes, r.Ranks, isPortTest(r)} }
 	var first expectation
-	bySetup := sliceutil.GroupBy(tests, setupOf)
+	bySetup := sliceutil.GroupViews(tests, setupOf)
 	slices.SortStableFunc(bySetup, func(a, b []record.Result) int { return b[0].Nodes - a[0].Nodes }) // most nodes win a tie
 	for _, own := range bySetup {
 		e := expectation{standing: leftToProfile}

@@ -20,7 +20,7 @@ type Limits struct {
 
 	profile      *profile.Profile
 	obstacle     string           // why a run could not measure what the limits are for; "" if unknown
-	rated        []*record.Result // copies of the results, with the line rates of the ports that the limits assume
+	rated        []*record.Result // the results, with the line rates of the ports that the limits assume
 	withoutLimit []*record.Result // those of rated to which no limit applies, or only that for a part of a node
 	beyondMemory []string         // the limits whose sizes were asked for, but do not fit the GPUs
 }
@@ -34,31 +34,25 @@ func byProfile(p *profile.Profile, results []record.Result) Limits {
 	for i := range results {
 		ofRun[results[i].Run] = cmp.Or(ofRun[results[i].Run], results[i].Network)
 	}
-	var networks []record.Network
-	byNetwork := map[record.Network][]record.Result{}
-	for _, r := range results {
-		if conclusion.IsSoakProbe(&r) {
-			continue
-		}
-		n := ofRun[r.Run]
-		if byNetwork[n] == nil {
-			networks = append(networks, n)
-		}
-		byNetwork[n] = append(byNetwork[n], r)
-	}
+	results = sliceutil.View(results, func(r record.Result) bool { return !conclusion.IsSoakProbe(&r) })
 	l := Limits{Name: p.Name, profile: p}
-	for _, n := range networks {
-		fitted := p.For(profile.FoundInResults(byNetwork[n]))
-		l.Findings = append(l.Findings, fitted.Rates(byNetwork[n], plan.PredictorOf(fitted))...)
-		l.withoutLimit = append(l.withoutLimit, fitted.WithoutLimit(byNetwork[n])...)
-		l.withoutLimit = append(l.withoutLimit, fitted.MeetOnlyAsPart(byNetwork[n], plan.PredictorOf)...)
-		l.beyondMemory = append(l.beyondMemory, fitted.BeyondMemory(byNetwork[n])...)
-		usesNetwork := slices.ContainsFunc(byNetwork[n], func(r record.Result) bool { return r.Nodes != 1 })
-		if assumed := fitted.AssumedNetwork(); assumed != "" && usesNetwork {
-			l.Notes = append(l.Notes, "The results do not show a node's ports, so "+assumed+" is assumed; override with --network.")
-			setStatedLineRates(fitted.WithAssumedNetwork(), byNetwork[n])
+	for _, own := range sliceutil.GroupViews(results, func(r *record.Result) record.Network { return ofRun[r.Run] }) {
+		fitted := p.For(profile.FoundInResults(own))
+		usesNetwork := slices.ContainsFunc(own, func(r record.Result) bool { return r.Nodes != 1 })
+		assumed := fitted.AssumedNetwork()
+		assumesPorts := assumed != "" && usesNetwork
+		if assumesPorts { // only the copies get their line rates
+			own = slices.Clone(own)
 		}
-		l.rated = append(l.rated, sliceutil.Pointers(byNetwork[n])...)
+		l.Findings = append(l.Findings, fitted.Rates(own, plan.PredictorOf(fitted))...)
+		l.withoutLimit = append(l.withoutLimit, fitted.WithoutLimit(own)...)
+		l.withoutLimit = append(l.withoutLimit, fitted.MeetOnlyAsPart(own, plan.PredictorOf)...)
+		l.beyondMemory = append(l.beyondMemory, fitted.BeyondMemory(own)...)
+		if assumesPorts {
+			l.Notes = append(l.Notes, "The results do not show a node's ports, so "+assumed+" is assumed; override with --network.")
+			setStatedLineRates(fitted.WithAssumedNetwork(), own)
+		}
+		l.rated = append(l.rated, sliceutil.Pointers(own)...)
 	}
 	return l
 }

@@ -64,7 +64,7 @@ func usualOf(p *profile.Profile, results []record.Result) []*profile.Usual {
 		return r.IsOfRunOrImport() && usesNCCL(&r) && isTimedInNode && showsBandwidth
 	})
 	var all []profile.Usual
-	for _, own := range sliceutil.GroupBy(tests, func(r record.Result) string { return r.GPUModelName() }) {
+	for _, own := range sliceutil.GroupViews(tests, (*record.Result).GPUModelName) {
 		board := p.BoardOf(own)
 		all = append(all, board.Usual(own, plan.PredictorOf(board))...)
 	}

@@ -110,11 +110,27 @@ type launchID struct {
 	launch int
 }
 
+// Condense frees the samples that a comparison does not need, in the records of one file. A launch with several records of a case,
+// as in a pair test, keeps them for its median. So does a training job.
+func Condense(records []record.Result) {
+	type sample struct {
+		launch launchID
+		key    string
+	}
+	timed := sliceutil.Filter(sliceutil.Pointers(records), func(r *record.Result) bool { return len(r.Seconds) > 1 })
+	apart := sliceutil.Filter(chosenDimensions, func(d string) bool { return d != hostsDimension }) // hosts may be pooled
+	sampleOf := func(r *record.Result) sample { return sample{launchID{r.Run, r.Launch}, rowKey(r, apart)} }
+	for _, same := range sliceutil.GroupBy(timed, sampleOf) {
+		if len(same) == 1 && same[0].Source != record.FromTraining {
+			record.Condense(same[0])
+		}
+	}
+}
+
 // newCell merges the records of one case on one side. Speed is 1/time, or busbw if the sides differ in ranks or one
 // has only bandwidths.
 func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
-	samples := map[launchID][]float64{}
-	of := map[launchID]*record.Result{}
+	of := map[launchID][]*record.Result{}
 	var order []launchID
 	var faults []string
 	wrong, least := int64(0), false
@@ -130,9 +146,9 @@ func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
 			faults = append(faults, r.Error)
 		case len(r.Seconds) > 0 && stats.Median(r.Seconds) > 0 || byBusbw && averageOnly(r):
 			if of[l] == nil {
-				order, of[l] = append(order, l), r
+				order = append(order, l)
 			}
-			samples[l] = append(samples[l], r.Seconds...)
+			of[l] = append(of[l], r)
 		}
 	}
 	var times, rates []float64
@@ -140,17 +156,17 @@ func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
 	var runs []string
 	for _, l := range order {
 		t := 0.0
-		if len(samples[l]) > 0 {
-			t = (&record.Result{Seconds: samples[l], Average: of[l].Average}).LaunchTime()
+		if slices.ContainsFunc(of[l], func(r *record.Result) bool { return len(r.Seconds) > 0 }) {
+			t = record.LaunchTimeOf(of[l])
 		}
-		v, ok := speedAt(of[l], t, byBusbw)
+		v, ok := speedAt(of[l][0], t, byBusbw)
 		if !ok {
 			continue
 		}
 		if t > 0 {
 			times = append(times, t)
 		}
-		if bus, ok := speedAt(of[l], t, true); ok {
+		if bus, ok := speedAt(of[l][0], t, true); ok {
 			rates = append(rates, bus)
 		}
 		c.speeds, c.launches = append(c.speeds, v), append(c.launches, l)

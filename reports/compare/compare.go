@@ -106,11 +106,8 @@ var ErrNothingInCommon = errors.New("nothing in common")
 func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	c := &Comparison{Margin: o.Margin}
 	for _, s := range sides {
-		for _, m := range record.Measurements(s.Results) {
-			c.averaged = c.averaged || m.Average != ""
-			if m.Stated != nil && m.Timed && len(c.importTimings) <= maxTimings {
-				c.importTimings = textfmt.AppendUnique(c.importTimings, m.Timing())
-			}
+		for _, batch := range record.Batches(s.Results) {
+			c.addTimings(record.Measurements(batch))
 		}
 	}
 	for _, s := range sides {
@@ -164,6 +161,15 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	}
 	c.findDifferences(sides, cases, order, apart)
 	return c, nil
+}
+
+func (c *Comparison) addTimings(measurements []record.Measurement) {
+	for _, m := range sliceutil.Pointers(measurements) {
+		c.averaged = c.averaged || m.Average != ""
+		if m.Stated != nil && m.Timed && len(c.importTimings) <= maxTimings {
+			c.importTimings = textfmt.AppendUnique(c.importTimings, m.Timing())
+		}
+	}
 }
 
 // judgeRows sorts the rows, names the sides, and sets the verdicts of the variants.
@@ -251,13 +257,13 @@ func rowKey(r *record.Result, apart []string) string {
 func groupByCase(sides []Side, apart []string) (cases map[string][][]record.Result, order []string) {
 	cases = map[string][][]record.Result{}
 	for i, s := range sides {
-		for _, r := range s.Results {
-			k := rowKey(&r, apart)
+		for _, same := range sliceutil.GroupBy(sliceutil.Pointers(s.Results), func(r *record.Result) string { return rowKey(r, apart) }) {
+			k := rowKey(same[0], apart)
 			if cases[k] == nil {
 				cases[k] = make([][]record.Result, len(sides))
 				order = append(order, k)
 			}
-			cases[k][i] = append(cases[k][i], r)
+			cases[k][i] = sliceutil.Values(same)
 		}
 	}
 	return cases, order

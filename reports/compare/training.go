@@ -18,6 +18,9 @@ import (
 // each record is mapped to the test of the same operation and scope with the nearest size, keeping the job's bus
 // bandwidth.
 func alignJobs(sides []Side) (out []Side, notes []string) {
+	if !anySide(sides, func(r record.Result) bool { return r.Source == record.FromTraining }) {
+		return sides, nil
+	}
 	tests := testsOf(sides)
 	if len(tests) == 0 {
 		return sides, nil

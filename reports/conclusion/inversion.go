@@ -36,8 +36,14 @@ func (c *Conclusion) setInversion(v inversion) {
 	c.inversion, c.Note = v, joinParts(c.notes, v.String())
 }
 
-// worstInversion returns the inversion with the largest factor, or the zero value.
-func worstInversion(measurements []record.Measurement) (v inversion) {
+// A worstInversion is the inversion with the largest factor so far, or the zero value.
+type worstInversion struct {
+	inversion
+	factor float64
+	key    string // of its test; the smallest wins a tie
+}
+
+func (v *worstInversion) add(measurements []record.Measurement) {
 	series := map[string]map[int64][]*record.Measurement{} // the placements of each size
 	for i := range measurements {
 		if m := &measurements[i]; m.OnNCCL() && m.Logged == nil && m.Timed && m.Stats.Median > 0 && !m.HasWrongData() {
@@ -50,19 +56,18 @@ func worstInversion(measurements []record.Measurement) (v inversion) {
 			series[key][m.Bytes] = append(series[key][m.Bytes], m)
 		}
 	}
-	worst := 0.0
 	for _, key := range slices.Sorted(maps.Keys(series)) {
 		sizes := slices.Sorted(maps.Keys(series[key]))
 		for i, bytes := range sizes[:len(sizes)-1] {
 			slow, next := series[key][bytes], series[key][sizes[i+1]]
-			if factor := leastFactor(slow, next); curve.IsInversion(bytes, factor) && factor > worst {
-				worst = factor
+			factor := leastFactor(slow, next)
+			if isWorse := factor > v.factor || factor == v.factor && key < v.key; isWorse && curve.IsInversion(bytes, factor) {
+				v.factor, v.key = factor, key
 				v.what = fmt.Sprintf("%s takes %.1f times as long as %s", nameOf(slow[0]), factor, next[0].SizeText())
 				v.command, v.flags = sweepAdvice(slow[0], next[0])
 			}
 		}
 	}
-	return v
 }
 
 // leastFactor returns the smallest ratio of the times of two sizes in one placement, or 0 if next lacks a placement.

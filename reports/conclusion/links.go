@@ -53,7 +53,9 @@ func fromLinkTests(measurements []record.Measurement) (c Conclusion, failure str
 	}
 	c.Speed = strings.Join(parts, "; ")
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.Wrong != nil }) { // only in GPU memory
-		failure = c.setValidation(measurements)
+		var v validation
+		v.add(measurements)
+		failure = c.setValidation(&v)
 	}
 	if failure != "" {
 		c.Propose(StepWrongData, NextCheck)

@@ -46,20 +46,23 @@ func SummarizeLogs(results []record.Result, failure string) Conclusion {
 
 // summarize returns all lines but the first, and why the results fail, or "".
 func summarize(results []record.Result) (c Conclusion, failure string) {
-	measurements := record.Measurements(results)
-	if len(measurements) > 0 && !slices.ContainsFunc(measurements, func(m record.Measurement) bool { return !m.LinkTest() }) {
-		return fromLinkTests(measurements)
+	measured := record.WithoutIncidents(results)
+	if len(measured) > 0 && sliceutil.All(sliceutil.Pointers(measured), (*record.Result).LinkTest) {
+		return fromLinkTests(record.Measurements(measured))
 	}
 	c.Verdict = record.Pass
-	isSeries, comparedResults, compared := IsSeries(results), results, measurements
+	isSeries, comparedResults, isCompared := IsSeries(results), results, func(*record.Result) bool { return true }
 	if isSeries {
-		comparedResults, compared = withoutSmallerCounts(results, measurements)
+		isCompared = isNoSmallerCount(results)
+		comparedResults = sliceutil.View(results, func(r record.Result) bool { return isCompared(&r) })
 	}
+	all := digestOf(measured, isCompared)
+	compared := all.lastCompared
 	wrong := record.HasWrongData(results)
 	if !wrong { // tuning can wait
-		c.setInversion(worstInversion(compared))
+		c.setInversion(all.worst.inversion)
 	}
-	failure = c.setValidation(measurements)
+	failure = c.setValidation(&all.validation)
 	c.AddUnjudged(GPUGap(results))
 	paths := PathGapsOf(results)
 	for _, gap := range paths.List() {
@@ -75,8 +78,8 @@ func summarize(results []record.Result) (c Conclusion, failure string) {
 	if last := len(comparedResults) - 1; isSeries && !comparedResults[last].IsImported() {
 		c.Limit, c.Faster = withCount(comparedResults[last].Nodes, c.Limit), withCount(comparedResults[last].Nodes, c.Faster)
 	}
-	c.setSpeedOfRuns(results, measurements)
-	c.setWorkload(measurements)
+	c.setSpeedOfRuns(results, &all.speeds)
+	c.setWorkload(all.only)
 	var slow bool
 	c.Behind, slow = findStraggler(comparedResults, compared)
 	slowNetwork := first.belowLineRate()
@@ -136,20 +139,15 @@ const (
 
 // setValidation sets the validation line, which also counts the measurements that did not complete, and lowers the verdict if none was
 // checked. It returns why they fail, or "".
-func (c *Conclusion) setValidation(measurements []record.Measurement) (failure string) {
-	all := sliceutil.Pointers(measurements)
-	predicted := sliceutil.Count(all, (*record.Measurement).IsPrediction)
-	checked := sliceutil.Count(all, func(m *record.Measurement) bool { return m.Wrong != nil })
-	wrong := sliceutil.Filter(all, (*record.Measurement).HasWrongData)
-	incomplete := sliceutil.Filter(all, func(m *record.Measurement) bool { return len(m.Faults) > 0 })
-	n := len(measurements)
+func (c *Conclusion) setValidation(v *validation) (failure string) {
+	n, predicted, checked := v.all, v.predicted, v.checked
 	switch {
 	case n == 0:
 		c.Verdict, c.Data = record.Unknown, "nothing was measured"
-	case len(wrong) > 0:
+	case v.wrong.count > 0:
 		failure = WrongData
-		c.Data = fmt.Sprintf("FAILED: wrong data in %d of %s, first in %s", len(wrong), textfmt.Count(n, "result"),
-			nameAmong(wrong[0], all))
+		c.Data = fmt.Sprintf("FAILED: wrong data in %d of %s, first in %s", v.wrong.count, textfmt.Count(n, "result"),
+			nameAmong(v.wrong.first, v.places))
 	case predicted == n:
 		c.Verdict, c.Data = record.NA, textfmt.Count(n, "result")+" predicted, not measured"
 	case checked == 0:
@@ -159,10 +157,10 @@ func (c *Conclusion) setValidation(measurements []record.Measurement) (failure s
 	default:
 		c.Data = fmt.Sprintf("%d passed, 0 failed", checked)
 	}
-	if len(incomplete) > 0 {
+	if v.incomplete.count > 0 {
 		failure = cmp.Or(failure, NoResult)
-		c.Data += fmt.Sprintf("; FAILED to complete %d of %s, first %s", len(incomplete), textfmt.Count(n, "measurement"),
-			nameAmong(incomplete[0], all))
+		c.Data += fmt.Sprintf("; FAILED to complete %d of %s, first %s", v.incomplete.count, textfmt.Count(n, "measurement"),
+			nameAmong(v.incomplete.first, v.places))
 	}
 	return failure
 }

@@ -61,16 +61,15 @@ func mayBeInSeries(r *record.Result) bool {
 	return r.IsOfRunOrImport() && !r.LinkTest() && r.Nodes > 0
 }
 
-// withoutSmallerCounts leaves only the largest node count of the last run. Stragglers and algorithms compare only within a count.
-func withoutSmallerCounts(results []record.Result, measurements []record.Measurement) ([]record.Result, []record.Measurement) {
+// isNoSmallerCount selects only the largest node count of the last run. Stragglers and algorithms compare only within a count.
+func isNoSmallerCount(results []record.Result) func(*record.Result) bool {
 	run, largest := results[len(results)-1].Run, 0
 	for i := range results {
 		if results[i].Run == run {
 			largest = max(largest, results[i].Nodes)
 		}
 	}
-	stays := func(r record.Result) bool { return r.Run != run || r.Nodes == largest }
-	return sliceutil.View(results, stays), sliceutil.View(measurements, func(m record.Measurement) bool { return stays(m.Result) })
+	return func(r *record.Result) bool { return r.Run != run || r.Nodes == largest }
 }
 
 func onNodes(nodes int) string { return "on " + textfmt.Count(nodes, "node") }

@@ -36,7 +36,7 @@ type gridCell struct {
 func newGridCell(c *scaling.Cell) *gridCell {
 	var runs []*record.Measurement
 	for _, launches := range sliceutil.GroupBy(c.Repeats, func(r *record.Result) string { return r.Run }) {
-		if m := record.MergeLaunches(sliceutil.Values(launches)); m.Timed {
+		if m := record.Merge(launches); m.Timed {
 			runs = append(runs, &m)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -28,34 +29,40 @@ type speedPart struct {
 	spread      float64 // see spreadOf
 }
 
-// setSpeedOfRuns replaces the title and the lines about speed if there are several runs, logs or node counts, because the last alone
-// could hide a slow one. measurements are those of results.
-func (c *Conclusion) setSpeedOfRuns(results []record.Result, measurements []record.Measurement) {
-	type count struct {
-		run   string
-		nodes int
-	}
+// runHeadlines holds the headlines of each node count of each run.
+type runHeadlines struct {
+	runs             []string
+	inGrids          int // the counts whose tables a grid can replace
+	fastest, limited []*record.Measurement
+}
+
+func (s *runHeadlines) add(measurements []record.Measurement) {
 	own := sliceutil.Filter(sliceutil.Pointers(measurements), func(m *record.Measurement) bool { return m.IsOfRunOrImport() })
-	counts := sliceutil.GroupBy(own, func(m *record.Measurement) count { return count{m.Run, m.Nodes} })
-	runs := sliceutil.Distinct(sliceutil.Map(counts, func(ms []*record.Measurement) string { return ms[0].Run }))
+	for _, ms := range sliceutil.GroupBy(own, runCountOf) {
+		s.runs = append(s.runs, ms[0].Run)
+		s.inGrids += stats.Bit(!comparesScopes(ms))
+		for _, h := range headlines(sliceutil.Values(ms)) {
+			copies := sliceutil.Pointers(sliceutil.Values(h.fastest)) // so that the run's can be freed
+			s.fastest = append(s.fastest, copies...)
+			if i := slices.IndexFunc(copies, showsUtilization); i >= 0 {
+				s.limited = append(s.limited, copies[i])
+			}
+		}
+	}
+}
+
+// setSpeedOfRuns replaces the title and the lines about speed if there are several runs, logs or node counts, because the last alone
+// could hide a slow one. speeds are those of results.
+func (c *Conclusion) setSpeedOfRuns(results []record.Result, speeds *runHeadlines) {
+	runs, fastest, limited := sliceutil.Distinct(speeds.runs), speeds.fastest, speeds.limited
 	isSeries := IsSeries(results)
 	if len(runs) < 2 && !isSeries {
 		return
 	}
 	tests := gridTests(sliceutil.Filter(sliceutil.Pointers(results), (*record.Result).IsOfRunOrImport))
 	hasSeveralColumns := isSeries || slices.ContainsFunc(tests, func(t *gridTest) bool { return len(t.Columns) > 1 })
-	if !hasSeveralColumns && len(counts)-sliceutil.Count(counts, comparesScopes) < 2 { // the report has no grid
+	if !hasSeveralColumns && speeds.inGrids < 2 { // the report has no grid
 		return
-	}
-	var fastest, limited []*record.Measurement
-	for _, ms := range counts {
-		for _, h := range headlines(sliceutil.Values(ms)) {
-			copies := sliceutil.Pointers(sliceutil.Values(h.fastest)) // so that the run's can be freed
-			fastest = append(fastest, copies...)
-			if i := slices.IndexFunc(copies, showsUtilization); i >= 0 {
-				limited = append(limited, copies[i])
-			}
-		}
 	}
 	prefix := commonPrefix(runs)
 	if len(runs) > 1 {

@@ -18,12 +18,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/textio"
 	"busbw/reports/workload"
@@ -38,6 +40,7 @@ type Options struct {
 	Skip            []fs.FileInfo          // files and subdirectories that no directory stands for
 	NewChecker      func() imports.Checker // for each log
 	Others          OtherReader
+	Reduce          func([]record.Result) // changes the records of each file before the next is read
 
 	// Store gets the records of each file, with its text. With it, records beyond the limits of memory are no error: it then gets them
 	// in parts, of which only the last has the text, and [Set.TooLarge] is set.
@@ -86,9 +89,11 @@ func Read(args []string, o Options) (*Set, error) {
 		}
 	}
 	stored := s.Stored
+	s.freeGarbage()
 	s.Loaded = Join(s.Files)
 	s.Stored, s.Warnings = stored, slices.Concat(asOneWarning(s.LeftOut), r.warnings, s.Warnings)
 	s.shareRecords()
+	s.freeGarbage()
 	r.addCalls()
 	if err == nil && !s.Ends.HasContent() && s.Attachments.Empty() && !r.hasOthers {
 		err = fmt.Errorf("%s: %w", strings.Join(args, ", "), ErrNoResults)
@@ -130,6 +135,15 @@ func (f *File) warnings() []string {
 	return textio.MergeWarnings(all)
 }
 
+// freeGarbage goes before and after the files' records are joined. They are then in memory twice, and the collector would let the heap
+// grow to twice that.
+func (s *Set) freeGarbage() {
+	const many = 1 << 13 // records, which take 11 MiB
+	if sliceutil.Sum(sliceutil.Map(s.Files, func(f File) int { return len(f.Records) })) >= many {
+		debug.FreeOSMemory()
+	}
+}
+
 // shareRecords gives each file and each stored directory its part of all records, so that they are in memory once.
 func (s *Set) shareRecords() {
 	byPath, rest := map[string][]record.Result{}, s.Records
@@ -150,8 +164,9 @@ type reader struct {
 	set       Set
 	named     map[string]bool // the absolute paths of the arguments
 	warnings  []string
-	calls     workload.Tally // of all files, which would take too much memory with a tally each
-	stored    int            // the number of files that Store has got
+	calls     workload.Tally  // of all files, which would take too much memory with a tally each
+	stored    int             // the number of files that Store has got
+	spare     []record.Result // an empty block, from the last file
 	hasOthers bool
 	hasReport bool
 }
@@ -233,13 +248,20 @@ func (r *reader) collect(source textio.Source, budget *store.MemoryBudget, parse
 			blocks, *budget = nil, store.MemoryBudget{}
 		}
 		if n := len(blocks); n == 0 || len(blocks[n-1]) == maxBlock {
-			blocks = append(blocks, nil)
+			blocks, r.spare = append(blocks, r.spare), nil
 		}
 		last := &blocks[len(blocks)-1]
 		*last = append(*last, result)
 		return nil
 	})
 	f.Records = slices.Concat(blocks...)
+	if len(blocks) > 0 {
+		clear(blocks[0])
+		r.spare = blocks[0][:0]
+	}
+	if r.Reduce != nil {
+		r.Reduce(f.Records)
+	}
 	if f.Text != nil && len(f.Text.Attachments.Accepted) > 0 && !r.hasReport {
 		r.hasReport = true
 	} else if f.Text != nil {

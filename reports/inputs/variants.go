@@ -58,7 +58,7 @@ func readPath(path string) (results []record.Result, warnings []string, err erro
 	if err != nil {
 		return nil, nil, err
 	}
-	set, err := Read([]string{file}, Options{})
+	set, err := Read([]string{file}, Options{Reduce: compare.Condense})
 	all := slices.Concat(set.launches()...)
 	if file == "-" {
 		for i := range all {
@@ -107,7 +107,7 @@ func nthRun(all []record.Result, n int) (results []record.Result) {
 
 // ReadBaseline reads the files of a directory, the oldest first, except those that the arguments of the comparison name.
 func ReadBaseline(dir string, args []string) (s compare.Side, history compare.History, warnings []string, err error) {
-	var o Options
+	o := Options{Reduce: compare.Condense}
 	for _, arg := range args {
 		_, path := cutLabel(arg)
 		if info, err := os.Stat(path); err == nil {
@@ -132,7 +132,7 @@ func ReadBaseline(dir string, args []string) (s compare.Side, history compare.Hi
 	slices.SortFunc(files, func(a, b datedFile) int {
 		return cmp.Or(a.time.Compare(b.time), textfmt.CompareNatural(a.path, b.path))
 	})
-	s.Label, history = "baseline", compare.History{}
+	s.Label, s.Results, history = "baseline", make([]record.Result, 0, len(set.Records)), compare.History{}
 	for _, f := range files {
 		for _, r := range f.results {
 			if other, taken := history[r.Run]; taken && other != f.path && r.IsImported() { // each night's log may have the same name

@@ -48,7 +48,7 @@ func (r Result) IsIncident() bool { return r.Incident != nil }
 
 // WithoutIncidents returns the measurements among results, and does not change its argument.
 func WithoutIncidents(results []Result) []Result {
-	if !slices.ContainsFunc(results, Result.IsIncident) {
+	if !hasAny(results, func(r *Result) bool { return r.Incident != nil }) {
 		return results
 	}
 	return slices.DeleteFunc(slices.Clone(results), Result.IsIncident)
@@ -57,8 +57,8 @@ func WithoutIncidents(results []Result) []Result {
 // WithoutRetried leaves out the failures whose case was measured again in the same launch, as by run --resume. It
 // does not change its argument.
 func WithoutRetried(results []Result) []Result {
-	failed := func(r Result) bool { return r.Error != "" && r.Verb == RunVerb && r.Planned > 0 && !r.HasWrongData() }
-	if !slices.ContainsFunc(results, failed) {
+	failed := func(r *Result) bool { return r.Error != "" && r.Verb == RunVerb && r.Planned > 0 && !r.HasWrongData() }
+	if !hasAny(results, failed) {
 		return results
 	}
 	key := func(r Result) string {
@@ -71,9 +71,19 @@ func WithoutRetried(results []Result) []Result {
 	}
 	var kept []Result
 	for i, r := range results {
-		if !failed(r) || last[key(r)] == i {
+		if !failed(&r) || last[key(r)] == i {
 			kept = append(kept, r)
 		}
 	}
 	return kept
+}
+
+// hasAny is slices.ContainsFunc without a copy of each result.
+func hasAny(results []Result, is func(*Result) bool) bool {
+	for i := range results {
+		if is(&results[i]) {
+			return true
+		}
+	}
+	return false
 }

@@ -35,15 +35,34 @@ func Measurements(results []Result) []Measurement {
 	cases := sliceutil.GroupBy(sliceutil.Pointers(WithoutIncidents(results)), (*Result).Key)
 	measurements := make([]Measurement, len(cases))
 	for i, launches := range cases {
-		measurements[i] = MergeLaunches(sliceutil.Values(launches))
+		measurements[i] = Merge(launches)
 	}
 	unifyLimits(measurements)
 	return measurements
 }
 
+// Batches cuts results wherever no run has records on both sides. The [Measurements] of each batch, one after the other, are those
+// of all results, but they need not be in memory together.
+func Batches(results []Result) (batches [][]Result) {
+	lastOf := map[string]int{}
+	for i := range results {
+		lastOf[results[i].Run] = i
+	}
+	start, last := 0, 0
+	for i := range results {
+		if last = max(last, lastOf[results[i].Run]); last == i {
+			batches, start = append(batches, results[start:i+1:i+1]), i+1
+		}
+	}
+	return batches
+}
+
 // MergeLaunches merges the launches of one case. launches must not be empty.
-func MergeLaunches(launches []Result) Measurement {
-	m := Measurement{Result: launches[0]}
+func MergeLaunches(launches []Result) Measurement { return Merge(sliceutil.Pointers(launches)) }
+
+// Merge is like [MergeLaunches], and spares a copy of selected results.
+func Merge(launches []*Result) Measurement {
+	m := Measurement{Result: *launches[0]}
 	var all, medians []float64
 	var notes []string
 	var skews, queueing []float64
@@ -144,10 +163,9 @@ func (m *Measurement) PredictionRatio() (factor float64, ok bool) {
 }
 
 // mergeStaged returns the mean staged share of the timed launches, or nil unless all of them counted it.
-func mergeStaged(launches []Result) *float64 {
+func mergeStaged(launches []*Result) *float64 {
 	sum, n := 0.0, 0
-	for i := range launches {
-		r := &launches[i]
+	for _, r := range launches {
 		if r.Error != "" || len(r.Seconds) == 0 {
 			continue
 		}

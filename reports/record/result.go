@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -141,6 +142,8 @@ type Result struct {
 	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
 
 	ErrorCause ErrorCause `json:"error_cause,omitzero"` // absent unless NCCL's warnings explain Error
+
+	condensed *condensed // see Condense
 }
 
 // PairPorts describes the ports or interfaces of the nodes in a pair test.
@@ -391,19 +394,41 @@ var ErrNewer = errors.New("newer record format")
 
 // HasWrongData reports whether validation failed in any of the results. A run then exits with status 3.
 func HasWrongData(results []Result) bool {
-	return slices.ContainsFunc(results, func(r Result) bool { return r.HasWrongData() })
+	return hasAny(results, (*Result).HasWrongData)
 }
 
 // Key identifies the case of r. It is equal for results that differ only in launch and samples.
 func (r *Result) Key() string {
-	root := "-"
-	if r.Root != nil {
-		root = strconv.Itoa(*r.Root)
+	key := make([]byte, 0, 256)
+	for _, text := range [...]string{r.Run, r.Op, r.Algorithm, r.Engine, r.Scope, r.Memory, r.Dtype, r.Redop, r.Mode + r.Variant()} {
+		key = appendKeyText(key, text)
 	}
-	return fmt.Sprintf("%q", []string{
-		r.Run, r.Op, r.Algorithm, strconv.FormatBool(r.Auto), r.Engine, r.Scope, r.Memory, r.Dtype, r.Redop, root,
-		fmt.Sprint(r.Ranks, r.Nodes, r.Groups, r.Pairs, r.RowBytes(), r.InPlace, r.Aggregate, r.Config), r.Mode + r.Variant(),
-	})
+	key = appendKeyNumbers(key, int64(r.Ranks), int64(r.Nodes), int64(r.Groups), r.RowBytes(), int64(r.Aggregate))
+	key = strconv.AppendBool(strconv.AppendBool(key, r.Auto), r.InPlace)
+	if r.Root != nil {
+		key = appendKeyNumbers(key, int64(*r.Root))
+	}
+	for _, p := range r.Pairs {
+		key = appendKeyNumbers(append(key, 'p'), int64(p.A), int64(p.B), int64(p.Rail))
+	}
+	names := slices.AppendSeq(make([]string, 0, 16), maps.Keys(r.Config))
+	slices.Sort(names)
+	for _, name := range names {
+		key = appendKeyText(appendKeyText(append(key, 'c'), name), r.Config[name])
+	}
+	return string(key)
+}
+
+// appendKeyText ends a text with its length, so that no two lists of texts give the same key.
+func appendKeyText(key []byte, text string) []byte {
+	return appendKeyNumbers(append(append(key, text...), 0), int64(len(text)))
+}
+
+func appendKeyNumbers(key []byte, numbers ...int64) []byte {
+	for _, n := range numbers {
+		key = append(strconv.AppendInt(key, n, 10), ' ')
+	}
+	return key
 }
 
 // RequestedAlgorithm returns "auto" or the algorithm that the user named.

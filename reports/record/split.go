@@ -226,10 +226,9 @@ func (m *Measurement) SlowestGroup() (group int, ok bool) {
 
 // mergeGroupTimes returns the time of each group of a split: that of its slowest rank, as the median of the launches.
 // It returns nil for other results.
-func mergeGroupTimes(launches []Result) []float64 {
+func mergeGroupTimes(launches []*Result) []float64 {
 	var byGroup [][]float64
-	for i := range launches {
-		r := &launches[i]
+	for _, r := range launches {
 		if r.Split == nil || r.Error != "" || len(r.RankP50) == 0 || len(r.RankP50) != r.TotalRanks() ||
 			len(r.Split.Names) != r.Groups {
 			continue

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -69,13 +67,7 @@ func (r *Result) VariantBeyondDefaults() string {
 
 // LaunchTime returns the time of one launch in seconds: the median of its iterations, or their mean with -a.
 // r must have samples.
-func (r *Result) LaunchTime() float64 {
-	if r.Average == "" {
-		return stats.Median(r.Seconds)
-	}
-	sum := sliceutil.Sum(r.Seconds)
-	return sum / float64(len(r.Seconds))
-}
+func (r *Result) LaunchTime() float64 { return LaunchTimeOf([]*Result{r}) }
 
 // averageTiming describes the time of a result that was measured with -a.
 func (r *Result) averageTiming() string {

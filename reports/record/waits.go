@@ -51,10 +51,10 @@ func (w *Waits) check() error {
 
 // mergeWaits returns the waits of the launch with the median time, or nil if no launch has any. Launches may name
 // different ranks, so their waits cannot be averaged.
-func mergeWaits(launches []Result) *Waits {
+func mergeWaits(launches []*Result) *Waits {
 	var timed []*Result
-	for i := range launches {
-		if r := &launches[i]; r.Waits != nil && r.Error == "" && len(r.Seconds) > 0 {
+	for _, r := range launches {
+		if r.Waits != nil && r.Error == "" && len(r.Seconds) > 0 {
 			timed = append(timed, r)
 		}
 	}

@@ -92,7 +92,9 @@ func fillRandom(r *rand.Rand, v reflect.Value) {
 			return
 		}
 		for i := range v.NumField() {
-			fillRandom(r, v.Field(i))
+			if v.Type().Field(i).IsExported() {
+				fillRandom(r, v.Field(i))
+			}
 		}
 	case reflect.Pointer:
 		if !absent {

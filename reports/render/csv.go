@@ -3,6 +3,7 @@ package render
 import (
 	"bytes"
 	"encoding/csv"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -153,7 +154,11 @@ func writeCSV(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) err
 // settingsColumn returns the column of the settings in which results differ, or nil if there are none and they are not of a sweep.
 // A single variant of a sweep gets all of its settings.
 func settingsColumn(results []record.Result) []csvColumn {
-	chosen := sliceutil.Filter(results, func(r record.Result) bool { return r.Verb == record.SweepVerb || belongsInScaling(&r) })
+	isChosen := func(r *record.Result) bool { return r.Verb == record.SweepVerb || belongsInScaling(r) }
+	all := slices.CompactFunc(sliceutil.Filter(sliceutil.Pointers(results), isChosen), func(a, b *record.Result) bool {
+		return a.Verb == b.Verb && a.Engine == b.Engine && maps.Equal(a.Config, b.Config)
+	})
+	chosen := sliceutil.Values(all)
 	for i := range chosen {
 		chosen[i].Config = scaling.Settings(&chosen[i])
 	}

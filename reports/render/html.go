@@ -158,7 +158,7 @@ type pageTable struct {
 func newPage(results []record.Result, a *conclusion.Attachments) *page {
 	c := a.Conclude(results)
 	plans := pagePlans(results)
-	results = slices.DeleteFunc(slices.Clone(results), func(r record.Result) bool { return r.IsPrediction() })
+	results = sliceutil.View(results, func(r record.Result) bool { return !r.IsPrediction() })
 	grids, runs := splitGrids(results)
 	if grids != nil {
 		plans = slices.Insert(plans, 0, grids.page())

@@ -65,6 +65,9 @@ const maxCurves = 5
 
 // pagePlans returns the predictions among results. The others appear in their charts as measured points.
 func pagePlans(results []record.Result) (plans []pagePlan) {
+	if !slices.ContainsFunc(sliceutil.Pointers(results), (*record.Result).IsPrediction) {
+		return nil
+	}
 	var predicted, others []record.Result
 	for _, r := range results {
 		if r.IsPrediction() {
@@ -73,9 +76,6 @@ func pagePlans(results []record.Result) (plans []pagePlan) {
 		} else if r.Scope == record.GlobalScope || r.Scope == record.IntraScope {
 			others = append(others, r)
 		}
-	}
-	if len(predicted) == 0 {
-		return nil
 	}
 	measured := record.Measurements(others)
 	for i, run := range splitRuns(predicted) {

@@ -137,7 +137,7 @@ func writeSuccess(w io.Writer, all []series[*record.Measurement], a *conclusion.
 
 func measurementSeries(results []record.Result) (all []series[*record.Measurement]) {
 	for _, m := range splitPairs(record.Measurements(results)) {
-		all = append(all, series[*record.Measurement]{metricLabels(&m), &m})
+		all = append(all, series[*record.Measurement]{metricLabels(m), m})
 	}
 	return lastOfEach(all)
 }
@@ -158,18 +158,18 @@ func writeMeasurementMetrics(b io.Writer, all []series[*record.Measurement]) err
 }
 
 // splitPairs replaces each measurement of pairs by one for each pair, with that pair's time.
-func splitPairs(measurements []record.Measurement) (out []record.Measurement) {
-	for _, m := range measurements {
+func splitPairs(measurements []record.Measurement) (out []*record.Measurement) {
+	for _, m := range sliceutil.Pointers(measurements) {
 		times := m.PairTimes()
 		if len(times) == 0 {
 			out = append(out, m)
 			continue
 		}
 		for _, p := range times {
-			one := m
+			one := *m
 			one.Pairs, one.Groups, one.RankP50, one.Skew = []record.Pair{{A: p.From, B: p.To, Rail: p.Rail}}, 1, nil, nil
 			one.Stats = stats.Stats{Min: p.Seconds, Median: p.Seconds, Max: p.Seconds}
-			out = append(out, one)
+			out = append(out, &one)
 		}
 	}
 	return out

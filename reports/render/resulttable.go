@@ -22,9 +22,9 @@ type resultTable struct {
 	auto         bool     // busbw chose all algorithms, so the heading says so once
 }
 
-// splitRuns splits results by run, in order of appearance.
+// splitRuns splits results by run, in order of appearance. The runs may share their memory with results.
 func splitRuns(results []record.Result) [][]record.Result {
-	return sliceutil.GroupBy(results, func(r record.Result) string { return r.Run })
+	return sliceutil.GroupViews(results, func(r *record.Result) string { return r.Run })
 }
 
 func resultTables(measurements []record.Measurement) []*resultTable {

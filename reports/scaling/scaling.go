@@ -90,7 +90,7 @@ func (c *Cell) SlowestRepeat() *record.Result {
 func isOfFailedJob(r *record.Result) bool { return r.Stated != nil && r.Stated.Crash != "" }
 
 func newCell(place Place, repeats []*record.Result) *Cell {
-	c := &Cell{Measurement: record.MergeLaunches(sliceutil.Values(repeats)), Place: place, Repeats: repeats}
+	c := &Cell{Measurement: record.Merge(repeats), Place: place, Repeats: repeats}
 	for _, r := range repeats {
 		if isTimed(r) {
 			t := r.LaunchTime()
@@ -140,7 +140,7 @@ func testsByOp(results []*record.Result) (all [][]*test) {
 	machines := machinesOf(results)
 	for _, ofOp := range sliceutil.GroupBy(taken, func(r *record.Result) string { return r.Op }) {
 		var tests []*test
-		for _, same := range sliceutil.GroupBy(ofOp, func(r *record.Result) string { return traitsOf(r, machines).key() }) {
+		for _, same := range sliceutil.GroupBy(ofOp, func(r *record.Result) testKey { return testKeyOf(r, machines) }) {
 			tests = append(tests, byPlacement(traitsOf(same[0], machines), same)...)
 		}
 		all = append(all, joinUnversioned(joinSingleNodes(joinFailures(tests))))

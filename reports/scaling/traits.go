@@ -51,15 +51,49 @@ func (t trait) compare(o trait) int {
 // traits holds the words for each trait that a result has.
 type traits map[trait]string
 
-func traitsOf(r *record.Result, machines map[launchSite]traits) traits {
+// kindWords holds the words for each kind of trait but the settings. It is cheaper than traits, and each result needs one.
+type kindWords [setting]string
+
+// A testKey is equal for results with equal traits.
+type testKey struct {
+	words    kindWords
+	settings string
+}
+
+func testKeyOf(r *record.Result, machines map[launchSite]*kindWords) testKey {
+	settings := make([]string, 0, 16)
+	for name, value := range record.Redact(r.Config) {
+		if affectsSpeed(name, value) {
+			settings = append(settings, name+"="+value)
+		}
+	}
+	slices.Sort(settings)
+	return testKey{wordsOf(r, machines), strings.Join(settings, "\x00")}
+}
+
+func traitsOf(r *record.Result, machines map[launchSite]*kindWords) traits {
 	all := traits{}
+	for kind, words := range wordsOf(r, machines) {
+		if words != "" {
+			all[trait{kind: traitKind(kind)}] = words
+		}
+	}
+	for name, value := range Settings(r) {
+		all[trait{setting, name}] = name + "=" + value
+	}
+	return all
+}
+
+func wordsOf(r *record.Result, machines map[launchSite]*kindWords) (all kindWords) {
 	site := siteOf(r)
 	if machines[site] == nil { // nothing ran on these nodes
 		site.nodes = anyNodes
 	}
-	maps.Copy(all, machines[site])
+	if machines[site] != nil {
+		all = *machines[site]
+	}
 	if r.Scope == record.IntraScope {
-		delete(all, trait{kind: network})
+		all[network] = ""
 	}
 	all.set(gpuModel, "", r.GPUModelName())
 	all.set(datatype, "", textfmt.Words(r.Dtype, r.Redop))
@@ -89,15 +123,12 @@ func traitsOf(r *record.Result, machines map[launchSite]traits) traits {
 	if r.Aggregate > 1 {
 		all.set(aggregate, "", fmt.Sprintf("%d at a time", r.Aggregate))
 	}
-	for name, value := range Settings(r) {
-		all[trait{setting, name}] = name + "=" + value
-	}
 	return all
 }
 
-func (all traits) set(kind traitKind, prefix, value string) {
+func (all *kindWords) set(kind traitKind, prefix, value string) {
 	if value != "" {
-		all[trait{kind: kind}] = prefix + value
+		all[kind] = prefix + value
 	}
 }
 
@@ -105,12 +136,14 @@ func (all traits) set(kind traitKind, prefix, value string) {
 // often have another value in each job.
 func Settings(r *record.Result) map[string]string {
 	settings := maps.Clone(record.Redact(r.Config))
-	maps.DeleteFunc(settings, func(name, value string) bool {
-		isForLogging := strings.HasPrefix(name, "NCCL_DEBUG") || strings.HasSuffix(name, "_DUMP_FILE")
-		isForRendezvous := name == "NCCL_COMM_ID" || name == "NCCL_HOSTID"
-		return value == "" || isForLogging || isForRendezvous || name == record.ImportedGPU
-	})
+	maps.DeleteFunc(settings, func(name, value string) bool { return !affectsSpeed(name, value) })
 	return settings
+}
+
+func affectsSpeed(name, value string) bool {
+	isForLogging := strings.HasPrefix(name, "NCCL_DEBUG") || strings.HasSuffix(name, "_DUMP_FILE")
+	isForRendezvous := name == "NCCL_COMM_ID" || name == "NCCL_HOSTID"
+	return value != "" && !isForLogging && !isForRendezvous && name != record.ImportedGPU
 }
 
 // modeText also tells the two timings of queued collectives apart, because a timed event after each one adds to its time.
@@ -147,13 +180,13 @@ const anyNodes = -1
 func siteOf(r *record.Result) launchSite { return launchSite{r.Run, r.Engine, r.Nodes} }
 
 // machinesOf returns the traits of the hardware and the network at each site, and under anyNodes those of a run's last site.
-func machinesOf(results []*record.Result) map[launchSite]traits {
-	machines := map[launchSite]traits{}
+func machinesOf(results []*record.Result) map[launchSite]*kindWords {
+	machines := map[launchSite]*kindWords{}
 	for _, atSite := range sliceutil.GroupBy(results, siteOf) {
 		if sliceutil.All(atSite, func(r *record.Result) bool { return r.Error != "" }) {
 			continue
 		}
-		all, site := traits{}, siteOf(atSite[0])
+		all, site := &kindWords{}, siteOf(atSite[0])
 		for _, r := range atSite {
 			all.set(gpuModel, "", r.GPUModelName())
 			all.set(nicModel, "", inventoryValues(r, record.ItemNIC))

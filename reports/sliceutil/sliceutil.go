@@ -77,6 +77,22 @@ func GroupBy[T any, K comparable](s []T, key func(T) K) (groups [][]T) {
 	return groups
 }
 
+// GroupViews is like [GroupBy], but returns subslices of s if the elements of each group are adjacent. The caller must not change them.
+func GroupViews[T any, K comparable](s []T, key func(*T) K) (groups [][]T) {
+	seen := map[K]bool{}
+	for rest := s; len(rest) > 0; {
+		k, n := key(&rest[0]), 1
+		if seen[k] {
+			return Map(GroupBy(Pointers(s), key), Values)
+		}
+		for n < len(rest) && key(&rest[n]) == k {
+			n++
+		}
+		seen[k], groups, rest = true, append(groups, rest[:n:n]), rest[n:]
+	}
+	return groups
+}
+
 // Runs cuts s into subslices. Each extends as long as together holds for its first element and the next one.
 func Runs[T any](s []T, together func(first, next T) bool) (runs [][]T) {
 	for len(s) > 0 {
@@ -101,7 +117,8 @@ func Distinct[T comparable](s []T) []T {
 }
 
 // Pointers returns the address of each element.
-func Pointers[T any](s []T) (out []*T) {
+func Pointers[T any](s []T) []*T {
+	out := slices.Grow([]*T(nil), len(s))
 	for i := range s {
 		out = append(out, &s[i])
 	}

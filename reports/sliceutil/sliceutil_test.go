@@ -50,3 +50,15 @@ func TestGrouping(t *testing.T) {
 		t.Errorf("Pointers = %v, want the addresses in s", got)
 	}
 }
+
+func TestGroupViews(t *testing.T) {
+	for _, s := range [][]int{nil, {1, 3, 2}, {1, 2, 3, 4}} {
+		got := GroupViews(s, func(n *int) bool { return isOdd(*n) })
+		if want := GroupBy(s, isOdd); !slices.EqualFunc(got, want, slices.Equal) {
+			t.Errorf("%v: %v, want %v", s, got, want)
+		}
+		if isAdjacent := len(s) == 3; isAdjacent && &got[1][0] != &s[2] {
+			t.Errorf("%v was copied", s)
+		}
+	}
+}

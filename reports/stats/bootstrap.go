@@ -19,13 +19,14 @@ const negligible = 1e-9
 func bootstrapMedian(sample []float64, n int) (out []outcome) {
 	x := slices.Sorted(slices.Values(sample))
 	N := float64(len(x))
-	k := (n + 1) / 2                                                         // rank of the lower median, from 1
+	k := (n + 1) / 2 // rank of the lower median, from 1
+	ways := LnChoose(n, k)
 	below := func(i int) float64 { return binomialTail(n, k, float64(i)/N) } // P(draw k is among the first i values)
 	joint := func(i, j int) float64 {                                        // the same, and draw k+1 is at j or later
 		if i == 0 || j > len(x) {
 			return 0
 		}
-		return math.Exp(LnChoose(n, k) + float64(k)*math.Log(float64(i)/N) + float64(n-k)*math.Log((N-float64(j)+1)/N))
+		return math.Exp(ways + float64(k)*math.Log(float64(i)/N) + float64(n-k)*math.Log((N-float64(j)+1)/N))
 	}
 	for i, before := 1, 0.0; i <= len(x); i++ {
 		upto := below(i)
@@ -38,7 +39,7 @@ func bootstrapMedian(sample []float64, n int) (out []outcome) {
 			out = append(out, outcome{x[i-1], here})
 			continue
 		}
-		for j := i + 1; j <= len(x) && here > negligible; j++ {
+		for j := i + 1; j <= len(x) && here > negligible && joint(i, j) > negligible/2; j++ { // joint bounds p, and falls with j
 			if p := joint(i, j) - joint(i-1, j) - joint(i, j+1) + joint(i-1, j+1); p > negligible {
 				out = append(out, outcome{x[i-1] + (x[j-1]-x[i-1])/2, p})
 				here -= p

@@ -19,6 +19,9 @@ func TestBudgetCountsEveryField(t *testing.T) {
 	long := strings.Repeat("x", much)
 	v := reflect.ValueOf(&record.Result{}).Elem()
 	for i := range v.NumField() {
+		if !v.Type().Field(i).IsExported() { // no file sets it
+			continue
+		}
 		r := &record.Result{}
 		if what := inflate(reflect.ValueOf(r).Elem().Field(i), long, much); what && memorySize(r) < memorySize((&record.Result{}))+much {
 			t.Errorf("%s: %d bytes held, with %d in it", v.Type().Field(i).Name, memorySize(r), much)

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -50,12 +51,13 @@ func IsBinary(name string) bool {
 // appendSample fills block to blockBytes, or until an error. Each run of NULs becomes one: a log gets such holes if
 // several processes write it, or if it is truncated meanwhile. Arrays of small numbers have many runs, and remain binary.
 func appendSample(block []byte, in io.Reader) []byte {
-	buf := make([]byte, blockBytes)
+	buf := make([]byte, 4<<10)
 	for len(block) < blockBytes {
 		n, err := in.Read(buf)
 		if bytes.Equal(buf[:n], nulBlock[:n]) {
 			n = min(n, 1)
 		}
+		block = slices.Grow(block, n)
 		for _, c := range buf[:n] {
 			if continuesHole := c == 0 && bytes.HasSuffix(block, nulBlock[:1]); !continuesHole {
 				block = append(block, c)

@@ -1,10 +1,12 @@
 package textio
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"unicode/utf8"
 )
 
@@ -32,8 +34,8 @@ type cleaner struct {
 	returns int    // pending carriage returns, which may precede a newline
 }
 
-func newCleaner(in io.Reader) *cleaner {
-	return &cleaner{in: in, raw: make([]byte, blockBytes)}
+func newCleaner(in *bufio.Reader, name string, warnings *[]string) *cleaner {
+	return &cleaner{in: newDecoder(in, name, warnings), raw: make([]byte, in.Size())}
 }
 
 // append appends the next block of clean text, which may be empty.
@@ -59,7 +61,7 @@ func (c *cleaner) append(out []byte) ([]byte, error) {
 		c.started = true
 		c.json = isJSON(in)
 	}
-	out, rest := c.clean(out, in, err != nil)
+	out, rest := c.clean(slices.Grow(out, len(in)), in, err != nil)
 	c.kept = copy(c.raw, rest)
 	if err != nil && c.returns > 0 {
 		out = c.flushReturns(out, len(out))

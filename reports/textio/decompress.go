@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 
 	"github.com/klauspost/compress/gzip"
@@ -84,7 +85,7 @@ func detectBinary(in *bufio.Reader) *binaryFormat {
 // at the end.
 func decompress(r io.Reader) (out *bufio.Reader, done func() error, err error) {
 	raw := &countingReader{in: r}
-	in := bufio.NewReaderSize(raw, blockBytes)
+	in := bufio.NewReaderSize(raw, blockFor(r))
 	p := detectBinary(in)
 	if p == nil {
 		return in, nil, nil
@@ -108,6 +109,24 @@ func decompress(r io.Reader) (out *bufio.Reader, done func() error, err error) {
 		return nil, nil, errors.Join(fmt.Errorf("%s of %s, not of a text: %s", p.name, q.name, what), err)
 	}
 	return out, done, nil
+}
+
+// blockFor returns the size of the blocks in which to read r. Most files are far smaller than a block, and there may be thousands.
+func blockFor(r io.Reader) int {
+	const minBlock = 4 * maxEscape // the cleaner may keep a sequence for the next block
+	size := int64(0)               // unknown, as in /proc
+	switch r := r.(type) {
+	case interface{ Len() int }:
+		size = int64(r.Len())
+	case *os.File:
+		if info, err := r.Stat(); err == nil && info.Mode().IsRegular() {
+			size = info.Size()
+		}
+	}
+	if size == 0 {
+		return blockBytes
+	}
+	return int(min(max(size+1, minBlock), blockBytes)) // with room to find the end
 }
 
 func openZstd(r io.Reader) (io.Reader, func() error, error) {

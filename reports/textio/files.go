@@ -62,7 +62,8 @@ func cleanFile(t []byte, name string) []byte {
 		t = text
 	}
 	var text Text
-	text.in = newCleaner(newDecoder(bufio.NewReaderSize(bytes.NewReader(t), blockBytes), name, &text.warnings))
+	in := bytes.NewReader(t)
+	text.in = newCleaner(bufio.NewReaderSize(in, blockFor(in)), name, &text.warnings)
 	clean, err := text.All(2 * maxCleaned)
 	if err != nil {
 		return t

@@ -75,7 +75,7 @@ func (r *recoder) Read(p []byte) (int, error) {
 		if r.decided && r.page == nil {
 			return r.in.Read(p)
 		}
-		block, err := r.in.Peek(blockBytes)
+		block, err := r.in.Peek(r.in.Size())
 		if len(block) == 0 {
 			return 0, err
 		}

@@ -66,7 +66,7 @@ func New(r io.Reader, name string) (*Text, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	t := &Text{Name: name}
-	t.in = newCleaner(newDecoder(in, name, &t.warnings))
+	t.in = newCleaner(in, name, &t.warnings)
 	if done != nil {
 		t.close = append(t.close, done)
 	}
