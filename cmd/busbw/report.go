@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -174,6 +175,9 @@ func (f *reportFlags) read(args []string, others inputs.OtherReader) (*inputs.Se
 		o.Store = draft.add
 	}
 	set, err := inputs.Read(inputs.JoinOutputs(args), o)
+	if len(set.Records) >= inputs.ManyRecords { // they stay until the end, and the heap would grow to twice their size
+		debug.SetGCPercent(50)
+	}
 	return set, draft, err
 }
 

@@ -22,7 +22,12 @@ func digestOf(results []record.Result, isCompared func(*record.Result) bool) (d 
 		measurements := record.Measurements(batch)
 		d.validation.add(measurements)
 		d.speeds.add(measurements)
-		if compared := sliceutil.View(measurements, func(m record.Measurement) bool { return isCompared(&m.Result) }); compared != nil {
+		compared := measurements
+		selected := sliceutil.Filter(sliceutil.Pointers(measurements), func(m *record.Measurement) bool { return isCompared(&m.Result) })
+		if len(selected) < len(measurements) {
+			compared = sliceutil.Values(selected)
+		}
+		if len(compared) > 0 {
 			d.worst.add(compared)
 			d.lastCompared = compared
 		}

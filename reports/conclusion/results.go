@@ -79,7 +79,9 @@ func summarize(results []record.Result) (c Conclusion, failure string) {
 		c.Limit, c.Faster = withCount(comparedResults[last].Nodes, c.Limit), withCount(comparedResults[last].Nodes, c.Faster)
 	}
 	c.setSpeedOfRuns(results, &all.speeds)
-	c.setWorkload(all.only)
+	if all.only != nil {
+		c.setWorkload(all.only)
+	}
 	var slow bool
 	c.Behind, slow = findStraggler(comparedResults, compared)
 	slowNetwork := first.belowLineRate()

@@ -37,11 +37,11 @@ type runHeadlines struct {
 }
 
 func (s *runHeadlines) add(measurements []record.Measurement) {
-	own := sliceutil.Filter(sliceutil.Pointers(measurements), func(m *record.Measurement) bool { return m.IsOfRunOrImport() })
-	for _, ms := range sliceutil.GroupBy(own, runCountOf) {
+	own := sliceutil.View(measurements, func(m record.Measurement) bool { return m.IsOfRunOrImport() })
+	for _, ms := range sliceutil.GroupViews(own, runCountOf) {
 		s.runs = append(s.runs, ms[0].Run)
-		s.inGrids += stats.Bit(!comparesScopes(ms))
-		for _, h := range headlines(sliceutil.Values(ms)) {
+		s.inGrids += stats.Bit(!comparesScopes(sliceutil.Pointers(ms)))
+		for _, h := range headlines(ms) {
 			copies := sliceutil.Pointers(sliceutil.Values(h.fastest)) // so that the run's can be freed
 			s.fastest = append(s.fastest, copies...)
 			if i := slices.IndexFunc(copies, showsUtilization); i >= 0 {

@@ -115,7 +115,7 @@ func (e *Ends) failure() string {
 
 // diagnose adds the cause and its step to a conclusion, once all inputs are read. It reports whether there is a cause.
 func (e *Ends) diagnose(c *conclusion.Conclusion, results []record.Result) bool {
-	trials := slices.Concat(trialsOf(results), trainingTrials(nccllog.Jobs(e.parts)))
+	trials := slices.Concat(trialsOf(sliceutil.Pointers(results)), trainingTrials(nccllog.Jobs(e.parts)))
 	differences, causes := e.candidates()
 	like, hasLike := findContrast(trials, c.Failed())
 	if c.Failed() {

@@ -47,9 +47,9 @@ func ReadJob(r io.Reader) (Job, error) {
 	}
 	defer in.Close()
 	hasWrongRows := map[string]bool{} // by run
-	var results []record.Result
+	var results []*record.Result
 	sink := parser.NewSink(name, func(r record.Result) error {
-		results = append(results, r)
+		results = append(results, &r)
 		if r.HasWrongData() {
 			hasWrongRows[r.Run] = true
 		}

@@ -34,8 +34,8 @@ type trial struct {
 }
 
 // trialsOf returns the runs that name their hosts.
-func trialsOf(results []record.Result) (trials []*trial) {
-	tests := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool {
+func trialsOf(results []*record.Result) (trials []*trial) {
+	tests := sliceutil.Filter(results, func(r *record.Result) bool {
 		return r.IsOfRunOrImport() && (r.OnNCCL() || r.Engine == record.RCCLEngine) && len(r.Hosts) > 0
 	})
 	type key struct{ run, op, scope, dtype string }

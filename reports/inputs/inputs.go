@@ -135,11 +135,13 @@ func (f *File) warnings() []string {
 	return textio.MergeWarnings(all)
 }
 
+// ManyRecords is the number from which records, with 11 MiB, take a large part of the memory.
+const ManyRecords = 1 << 13
+
 // freeGarbage goes before and after the files' records are joined. They are then in memory twice, and the collector would let the heap
 // grow to twice that.
 func (s *Set) freeGarbage() {
-	const many = 1 << 13 // records, which take 11 MiB
-	if sliceutil.Sum(sliceutil.Map(s.Files, func(f File) int { return len(f.Records) })) >= many {
+	if sliceutil.Sum(sliceutil.Map(s.Files, func(f File) int { return len(f.Records) })) >= ManyRecords {
 		debug.FreeOSMemory()
 	}
 }
