@@ -28,3 +28,22 @@ func TestCheckReadsABenchmarkWithoutLinesOfNCCL(t *testing.T) {
 		}
 	}
 }
+
+func TestNoCommandAdvisesWhatWasTried(t *testing.T) {
+	const setting = "NCCL_NVLS_ENABLE=0"
+	t.Chdir(t.TempDir())
+	clitest.WriteFile(t, "first.log", logHeader+logNVLS)
+	clitest.WriteFile(t, "again.log", "$ "+setting+" ./all_reduce_perf\n"+logHeader+logNVLS)
+	for _, command := range []string{"report ", "check --from "} {
+		for files, isAdvised := range map[string]bool{"first.log": true, "first.log again.log": false, "again.log first.log": false} {
+			out, errs, status := runHere(t, command+files)
+			next := rowsOf(out, "next")
+			if command != "report " { // its findings have the steps
+				next = strings.Join(strings.Fields(out), " ")
+			}
+			if status != exitFound || strings.Contains(next, setting+" runs without") != isAdvised {
+				t.Errorf("%s%s: status %d; expected the advice: %t\n%s%s", command, files, status, isAdvised, out, errs)
+			}
+		}
+	}
+}

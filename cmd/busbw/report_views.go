@@ -82,7 +82,7 @@ func showDirectory(out, errs io.Writer, set *inputs.Set, dir *store.Output) (c *
 	case report >= 0:
 		c, err = showAcceptance(out, dir, set.Files[report].Text)
 	case dir.Manifest == nil:
-		fmt.Fprintln(out, "This acceptance has no report, which has its health checks and limits. --format detail lists every measurement.")
+		fmt.Fprintln(out, "This acceptance has no report, so its health checks and limits are not shown.")
 		err = accept.WriteWorst(out, measurements(dir, filepath.Join(dir.Path, store.AcceptanceResults)))
 	default:
 		if c, err = showSweep(out, errs, dir, fmtutil.TableFormat); c == nil {

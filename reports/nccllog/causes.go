@@ -352,7 +352,8 @@ func CauseFindings(node string, lines []string) []record.Finding {
 			counts = append(counts, 1)
 			findings = append(findings, record.Finding{
 				ID: d.ID, Node: node, Subject: k.subject, Verdict: d.Verdict, Got: d.What, Want: "no such message",
-				Evidence: []record.Evidence{{From: "message", Value: Shorten(line)}}, Remedy: d.Remedy, Rank: d.Rank(), State: d.state,
+				Evidence: []record.Evidence{{From: "message", Value: Shorten(line)}}, State: d.state,
+				Remedy: d.Remedy, Retry: d.Retry, Rank: d.Rank(),
 			})
 		}
 	}

@@ -74,7 +74,7 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 		}
 		switch {
 		case file.Benchmark && errors.Is(file.Err, ErrNothing):
-			all.addUnread(node, file, "a benchmark's log that shows nothing about its nodes; NCCL_DEBUG=INFO would")
+			all.addUnread(node, file, "without NCCL_DEBUG=INFO, a benchmark's log shows nothing about its nodes")
 		case !file.Named && (errors.Is(file.Err, ErrNothing) || errors.Is(file.Err, textio.ErrEmpty)):
 			all.addUnread(node, file, "no recognized output")
 		case file.Err != nil:
