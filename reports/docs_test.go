@@ -63,7 +63,7 @@ func TestDocs(t *testing.T) {
 	if got, want := rowNames(t, recordPage, "## Fields", "## Gaps"), fields(reflect.TypeFor[record.Result](), ""); !slices.Equal(got, want) {
 		t.Errorf("fields in %s: %q\nfields of Result: %q", recordPage, got, want)
 	}
-	if got := rowNames(t, formatsPage, "## Formats", "### The format of nccl-tests"); !slices.Equal(got, render.Formats()) {
+	if got := rowNames(t, formatsPage, "## Formats", "### The calls of a job"); !slices.Equal(got, render.Formats()) {
 		t.Errorf("formats in %s: %q, in the program: %q", formatsPage, got, render.Formats())
 	}
 }
