@@ -458,7 +458,7 @@ comma := ,
 # and BENCH=compare selects rows.
 .PHONY: bench-commands
 bench-commands: build ## CPU time and peak memory of the commands, beside another build
-	go test -C cmd/busbw/costtest -vet=off -timeout 60m -run '^$$' -bench 'Commands/$(BENCH)' -benchtime 1x \
+	go test -C cmd/busbw/costtest -vet=off -timeout 60m -run '^$$' -bench 'Commands/($(BENCH))' -benchtime 1x \
 	  -busbw $(CURDIR)/bin/busbw $(addprefix -before ,$(abspath $(BEFORE)))
 
 # Real workers in network namespaces, on shaped links (docs/evidence/speed.md). BENCH=/4x2 selects rows, and WIRE takes the flags
