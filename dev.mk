@@ -408,13 +408,13 @@ nvidia: ## test against NVIDIA's assembler and libraries
 # The program on real releases of NCCL, whose kernels do not run. micromamba fetches them into a cache that git ignores:
 # 610 MB, and 1.4 GB unpacked. x86-64 only.
 .PHONY: test-nccl test-nccl-timed
-NCCL_TIMED := TestSweepPrintsWorkingTunerLines
+NCCL_TIMED := 'TestSweepPrintsWorkingTunerLines|TestJobFollowsTheTunerFileOfItsLog'
 test-nccl: ## the NCCL engine and the tuner plugin on the real NCCL, without a GPU (micromamba)
 	worker/nccl/realtest/fetch.sh .cache/nccl
 	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -timeout 20m -skip $(NCCL_TIMED) ./worker/nccl/realtest
 	if [ "$$(id -u)" = 0 ]; then $(MAKE) test-nccl-platforms CASES=ci-; else echo "skipped: whole machines need root"; fi
 
-test-nccl-timed: ## a sweep that confirms its tuner file on the real NCCL (micromamba)
+test-nccl-timed: ## sweeps that confirm their tuner files on the real NCCL (micromamba)
 	worker/nccl/realtest/fetch.sh .cache/nccl
 	BUSBW_REAL_NCCL=$(CURDIR)/.cache/nccl go test -count=1 -vet=off -run $(NCCL_TIMED) ./worker/nccl/realtest
 

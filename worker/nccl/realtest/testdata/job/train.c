@@ -33,6 +33,7 @@ static int run_rank(int host, int gpu, int within_ids[2], int between_ids[2]) {
   int (*allocate)(void **, size_t) = dlsym(nccl, "ncclMemAlloc");
   int (*group_start)(void) = dlsym(nccl, "ncclGroupStart"), (*group_end)(void) = dlsym(nccl, "ncclGroupEnd");
   reduction *all_reduce = dlsym(nccl, "ncclAllReduce"), *reduce_scatter = dlsym(nccl, "ncclReduceScatter");
+  int (*all_gather)(void *in, void *out, size_t count, int type, void *comm, void *stream) = dlsym(nccl, "ncclAllGather");
   void *within, *between, *in, *out;
   if (set_device(host * GPUS_PER_HOST + gpu) || allocate(&in, 2 << 20) || allocate(&out, 2 << 20)) return 1;
   if (join(&within, gpu, within_ids) || join(&between, host, between_ids)) return 3;
@@ -41,6 +42,7 @@ static int run_rank(int host, int gpu, int within_ids[2], int between_ids[2]) {
       if (all_reduce(in, out, 1 << 19, BFLOAT16, SUM, within, NULL)) return 3;
     }
     if (all_reduce(in, out, 1 << 19, BFLOAT16, SUM, between, NULL)) return 3;
+    if (all_gather(in, out, 4 << 16, FLOAT, within, NULL) || all_gather(in, out, 3 << 16, FLOAT, between, NULL)) return 3;
     if (group_start()) return 3; // its calls share their opCount
     for (int bucket = 0; bucket < 2; bucket++) {
       if (reduce_scatter(in, out, 1000, FLOAT, SUM, between, NULL)) return 3;

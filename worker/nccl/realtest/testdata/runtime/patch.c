@@ -51,10 +51,11 @@ static int traced_vfprintf(FILE *file, const char *format, va_list args) {
     va_copy(copy, args);
     vsnprintf(line, sizeof line, format, copy);
     va_end(copy);
-    const char *crossover = fake_text("REALNCCL_CROSSOVER"), *size = strstr(line, "AllReduce: ");
-    if (crossover && size) chose_badly = (atol(strchr(size, ' ')) > atol(crossover)) == (strstr(size, "proto LL ") != NULL);
+    const char *crossover = fake_text("REALNCCL_CROSSOVER"), *choice = strstr(line, " Bytes -> "), *size = choice;
+    while (size > line && size[-1] != ' ') size--;
+    if (crossover) chose_badly = (atol(size) > atol(crossover)) == (strstr(choice, "proto LL ") != NULL);
     const char *winner = fake_text("REALNCCL_WINNER");
-    if (winner && size) chose_badly = !strstr(size, winner);
+    if (winner && strstr(line, "AllReduce: ")) chose_badly = !strstr(choice, winner);
     note("choice");
   }
   return vfprintf(file, format, args);

@@ -10,7 +10,7 @@
 //   REALNCCL_TRACE=file        gets a line for each launch and run of a kernel, each logged choice, and each destroy
 //                              and abort that succeeds
 //   REALNCCL_STALL=file        the kernel that deletes this file hangs until an abort
-//   REALNCCL_CROSSOVER=bytes   an AllReduce takes 100 ms with LL above this size, and with other protocols up to it; else 20 ms
+//   REALNCCL_CROSSOVER=bytes   a collective takes 100 ms with LL above this logged size, and with other protocols up to it; else 20 ms
 //   REALNCCL_WINNER=name       an AllReduce takes 100 ms unless its logged choice has this name
 //   REALNCCL_CALLS=1           the trace also gets GPU 0's calls of NCCL
 //   REALNCCL_MEMORY=1          cuMemCreate lowers a GPU's free memory for good, and the trace gets create:GPU:bytes
