@@ -8,6 +8,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -39,20 +40,21 @@ func (t Table) Tests() ([]Test, error) {
 	if len(collectives) == 0 {
 		return nil, ErrOnlySends
 	}
-	measured := Table(sliceutil.Filter(collectives, func(c Case) bool { return c.Calls > 1 }))
+	measured := slices.Concat(sliceutil.Map(collectives.Similar(), withoutStartUp)...)
 	if len(measured) == 0 { // the log is an excerpt
 		measured = collectives
 	}
 	total := t.Volume()
 	share := func(bytes float64) float64 { return min(1, max(0, bytes/total)) }
 	onceShare, sendShare := share(collectives.Volume()-measured.Volume()), share(total-collectives.Volume())
+	mostRanks := slices.MaxFunc(measured, func(a, b Case) int { return a.Ranks - b.Ranks }).Ranks
 	var tests []Test
-	for _, similar := range sliceutil.GroupBy(measured, Case.powerOfTwo) {
+	for _, similar := range measured.Similar() {
 		test := merge(similar)
-		if test.Nodes == 0 && len(spans[test.Ranks]) > 1 {
+		if mayBeCluster := test.Ranks == mostRanks && len(spans[test.Ranks]) == 0; test.Nodes == 0 && !mayBeCluster {
 			return nil, UnknownNodesError(test.Ranks)
 		}
-		test.Logged.Share, test.Logged.OnceShare, test.Logged.SendShare = share(Table(similar).Volume()), onceShare, sendShare
+		test.Logged.Share, test.Logged.OnceShare, test.Logged.SendShare = share(similar.Volume()), onceShare, sendShare
 		tests = append(tests, test)
 	}
 	slices.SortFunc(tests, func(a, b Test) int {
@@ -88,16 +90,30 @@ func (t Table) withKnownNodes() (known Table, spans map[int][]int) {
 	return known, spans
 }
 
-// powerOfTwo returns the same value for the cases that one test stands for. Each further test would weaken Holm's correction.
-func (c Case) powerOfTwo() Case {
-	return Case{Op: c.Op, Dtype: c.Dtype, Ranks: c.Ranks, Nodes: c.Nodes, Bytes: int64(bits.Len64(uint64(c.Bytes)))}
+// Similar groups the cases that differ only in size, within a power of two. A test for each would weaken Holm's correction.
+func (t Table) Similar() []Table {
+	groups := sliceutil.GroupBy(t, func(c Case) Case {
+		return Case{Op: c.Op, Dtype: c.Dtype, Ranks: c.Ranks, Nodes: c.Nodes, Bytes: c.PowerOfTwo()}
+	})
+	return sliceutil.Map(groups, func(cases []Case) Table { return cases })
+}
+
+// PowerOfTwo returns the size rounded down to a power of two.
+func (c Case) PowerOfTwo() int64 { return 1 << bits.Len64(uint64(c.Bytes)>>1) }
+
+// withoutStartUp drops the single calls from similar cases: one that is alone, and the broadcasts of weights. Others recur, with a
+// size that follows the batch.
+func withoutStartUp(similar Table) Table {
+	if len(similar) > 1 && similar[0].Op != schedule.Broadcast.String() {
+		return similar
+	}
+	return sliceutil.Filter(similar, func(c Case) bool { return c.Calls > 1 })
 }
 
 // merge returns the test of the most frequent of similar cases. In a tie, that is the one nearest to their mean size.
 func merge(similar Table) Test {
-	logged := record.Logged{MinBytes: math.MaxInt64}
+	logged := record.Logged{Calls: similar.Calls(), MinBytes: math.MaxInt64}
 	for _, c := range similar {
-		logged.Calls += c.Calls
 		logged.MinBytes, logged.MaxBytes = min(logged.MinBytes, cmp.Or(c.MinBytes, c.Bytes)), max(logged.MaxBytes, c.Bytes)
 	}
 	mean := similar.Volume() / float64(logged.Calls)

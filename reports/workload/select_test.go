@@ -17,6 +17,9 @@ func TestWhatIsMeasuredOfATable(t *testing.T) {
 	send := Case{Op: Send, Dtype: "float", Bytes: 100, Ranks: 4, Calls: 1}
 	half := Case{Op: "all_reduce", Dtype: "half", Bytes: 100, Ranks: 8, Nodes: 1, Calls: 2}
 	ranged := Case{Op: "all_reduce", Dtype: "float", MinBytes: 70, Bytes: 100, Ranks: 8, Nodes: 1, Calls: 2}
+	weights := func(bytes int64) Case {
+		return Case{Op: "broadcast", Dtype: "float", Bytes: bytes, Ranks: 8, Nodes: 1, Calls: 1}
+	}
 	for name, c := range map[string]struct {
 		table Table
 		want  string // of each test: bytes, ranks/nodes, calls, span; then its share, and those of single calls and sends, in percent
@@ -29,8 +32,11 @@ func TestWhatIsMeasuredOfATable(t *testing.T) {
 		"a range of sizes": {Table{ranged}, "100 8/1 2 70-100 100 0 0;"},
 		"types and shapes": {Table{reduction(100, 8, 1, 2), half, reduction(100, 8, 8, 4)},
 			"100 8/8 4 100-100 50 0 0;100 8/1 2 100-100 25 0 0;100 8/1 2 100-100 25 0 0;"},
-		"a lost shape": {Table{reduction(100, 8, 0, 9), reduction(100, 8, 2, 7)}, "100 8/2 9 100-100 100 0 0;"},
-		"no shape":     {Table{reduction(100, 8, 0, 3), reduction(100, 4, 2, 1)}, "100 8/0 3 100-100 75 25 0;"},
+		"a size for each batch": {Table{reduction(80, 8, 1, 1), reduction(90, 8, 1, 1), reduction(100, 8, 1, 1), reduction(15, 8, 1, 2)},
+			"15 8/1 2 15-15 10 0 0;90 8/1 3 80-100 90 0 0;"},
+		"weights in buckets": {Table{weights(80), weights(90), reduction(15, 8, 1, 2)}, "15 8/1 2 15-15 15 85 0;"},
+		"a lost shape":       {Table{reduction(100, 8, 0, 9), reduction(100, 8, 2, 7)}, "100 8/2 9 100-100 100 0 0;"},
+		"no shape":           {Table{reduction(100, 8, 0, 3), reduction(100, 4, 2, 1)}, "100 8/0 3 100-100 75 25 0;"},
 		"an ambiguous shape that is not measured": {Table{reduction(100, 8, 0, 1), reduction(100, 8, 1, 2), reduction(100, 8, 8, 2)},
 			"100 8/8 2 100-100 40 20 0;100 8/1 2 100-100 40 20 0;"},
 	} {
@@ -50,6 +56,9 @@ func TestWhatIsMeasuredOfATable(t *testing.T) {
 	}
 	if tests, err := (Table{reduction(8, 8, 0, 2), reduction(100, 8, 1, 2), reduction(100, 8, 8, 2)}).Tests(); err == nil {
 		t.Errorf("one of two shapes was guessed: %+v", tests)
+	}
+	if tests, err := (Table{reduction(100, 8, 0, 2), reduction(100, 16, 0, 2)}).Tests(); err == nil {
+		t.Errorf("no cluster has both 8 and 16 ranks: %+v", tests)
 	}
 }
 

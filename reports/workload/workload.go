@@ -50,6 +50,14 @@ func (t Table) Volume() (bytes float64) {
 	return bytes
 }
 
+// Calls returns the number of calls.
+func (t Table) Calls() (calls int64) {
+	for _, c := range t {
+		calls += c.Calls
+	}
+	return calls
+}
+
 // Sort puts the largest volume first.
 func (t Table) Sort() { slices.SortFunc(t, compare) }
 
@@ -60,13 +68,12 @@ func compare(a, b Case) int {
 
 // Summary returns the number of calls and cases, and the operation with the largest volume. t must not be empty.
 func (t Table) Summary() string {
-	calls, volumes, top := 0, map[string]float64{}, t[0].Op
+	volumes, top := map[string]float64{}, t[0].Op
 	for _, c := range t {
-		calls += int(c.Calls)
 		if volumes[c.Op] += c.Volume(); volumes[c.Op] > volumes[top] {
 			top = c.Op
 		}
 	}
-	return fmt.Sprintf("%s of NCCL in %s; %s has %s of the bytes", textfmt.Count(calls, "logged call"), textfmt.Count(len(t), "case"),
-		top, textfmt.Percent(volumes[top]/t.Volume()))
+	return fmt.Sprintf("%s of NCCL in %s; %s has %s of the bytes", textfmt.Count(int(t.Calls()), "logged call"),
+		textfmt.Count(len(t), "case"), top, textfmt.Percent(volumes[top]/t.Volume()))
 }
