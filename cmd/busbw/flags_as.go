@@ -83,7 +83,7 @@ func queuedOnNCCL() []flagDefault {
 // impliedDefaults returns the defaults that --workload or --as sets.
 func (f *caseFlags) impliedDefaults() []flagDefault {
 	switch {
-	case f.workload != "":
+	case f.workload != nil:
 		return queuedOnNCCL()
 	case f.as.isSet():
 		return f.as.defaults()
@@ -101,7 +101,7 @@ func (f *caseFlags) applyAs(fl *pflag.FlagSet) error {
 			return fmt.Errorf("--%s: %w", d.flag, err)
 		}
 	}
-	if f.workload != "" {
+	if f.workload != nil {
 		if err := f.checkWorkloadFlags(fl); err != nil {
 			return usageError{err}
 		}
@@ -119,6 +119,6 @@ func (f *caseFlags) checkAsSizes(fl *pflag.FlagSet) error {
 
 // isChosen reports whether the user has chosen the value of a flag, directly or through --as or --workload.
 func (f *caseFlags) isChosen(fl *pflag.FlagSet, name string) bool {
-	isLogged := f.workload != "" && slices.Contains(replacedByWorkload(), name)
+	isLogged := f.workload != nil && slices.Contains(replacedByWorkload(), name)
 	return fl.Changed(name) || isLogged || slices.ContainsFunc(f.impliedDefaults(), func(d flagDefault) bool { return d.flag == name })
 }

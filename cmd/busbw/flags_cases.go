@@ -35,7 +35,7 @@ type caseFlags struct {
 
 // addCaseFlags registers the flags. Those whose default differs between commands take it from f.
 func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
-	fl.StringVar(&f.workload, "workload", "", "measure the collectives in a job's NCCL logs, a `file` or directory: "+
+	fl.StringSliceVar(&f.workload, "workload", nil, "measure the collectives in a job's NCCL logs, `files` or a directory: "+
 		"their operations, sizes, types and groups, on NCCL")
 	f.addAsFlag(fl)
 	f.addNCCLTestsFlags(fl)

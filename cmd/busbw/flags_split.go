@@ -23,7 +23,7 @@ const noSplit = "none"
 // with its flags.
 func (f *caseFlags) resolveSplit(fl *pflag.FlagSet) (err error) {
 	switch {
-	case f.workload != "": // it has its own groups
+	case f.workload != nil: // it has its own groups
 		return nil
 	case !fl.Changed("split"):
 		if f.splitRule, err = splitFromEnvironment(); err != nil || f.splitRule == (record.SplitRule{}) {

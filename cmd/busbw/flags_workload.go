@@ -18,7 +18,7 @@ import (
 
 // workloadFlags are --workload and what it stands for.
 type workloadFlags struct {
-	workload      string
+	workload      []string
 	workloadTests []workload.Test // set by readWorkload, or from the manifest of a sweep
 }
 
@@ -46,10 +46,10 @@ func (f *caseFlags) checkWorkloadFlags(fl *pflag.FlagSet) error {
 
 // readWorkload reads the logs of --workload, if it is set.
 func (f *caseFlags) readWorkload(errs io.Writer) error {
-	if f.workload == "" {
+	if f.workload == nil {
 		return nil
 	}
-	table, warnings, err := inputs.ReadWorkload([]string{f.workload})
+	table, warnings, err := inputs.ReadWorkload(f.workload)
 	warn(errs, warnings)
 	if err == nil {
 		f.workloadTests, err = table.Tests()
@@ -63,7 +63,7 @@ func (f *caseFlags) readWorkload(errs io.Writer) error {
 // dropJobLogging removes the variables with which the job was logged, if they are still exported. The ranks would log each call,
 // and the results would record variables that the job will not keep.
 func (f *caseFlags) dropJobLogging(errs io.Writer) (err error) {
-	if f.workload == "" || os.Getenv("NCCL_DEBUG_FILE") == "" {
+	if f.workload == nil || os.Getenv("NCCL_DEBUG_FILE") == "" {
 		return nil
 	}
 	terminal.Notice(errs, "busbw: note: --workload ignores NCCL_DEBUG_FILE, NCCL_DEBUG and NCCL_DEBUG_SUBSYS, to keep the logs unchanged")

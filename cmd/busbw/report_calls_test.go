@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,6 +55,35 @@ func TestReportShowsCallsInEachFormat(t *testing.T) {
 		_, out, errs, status := reportOfLogs(t, format, log, strings.ReplaceAll(log, "gpu000", "gpu001"))
 		if status != exitOK || errs != "" || !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("%s: exit %d, expected %q in\n%s%s", format, status, want, out, errs)
+		}
+	}
+}
+
+func TestManySizesFitOnTheScreen(t *testing.T) {
+	log := exampleText(t, exampleJob+"/nccl.gpu000.4100.log")
+	for i := range 300 { // 1.5 times the bytes of the rest
+		log += fmt.Sprintf("gpu000:4100:4100 [0] NCCL INFO Send: opCount 0 sendbuff 0x1 recvbuff 0x2 count %d datatype 0 op 0 root 0 "+
+			"comm 0x55d03000 [nranks=16] stream 0x3\n", 7046280+i)
+	}
+	_, out, _, _ := reportOfLogs(t, "table", log)
+	want := "send int8 4 MiB to 8 MiB 16 2 300 60 % all_reduce bfloat16 32 MiB 8 1 24 23 %"
+	if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
+		t.Errorf("expected %q in\n%s", want, out)
+	}
+	if _, out, _, _ := reportOfLogs(t, "detail", log); strings.Count(out, " int8 ") != 300 {
+		t.Errorf("the details lack sizes:\n%s", out)
+	}
+}
+
+func TestStepAfterCalls(t *testing.T) {
+	log := exampleText(t, exampleJob+"/nccl.gpu000.4100.log")
+	for text, want := range map[string]string{
+		log: "next busbw run --workload DIR --ssh HOSTS",
+		strings.ReplaceAll(log, "nNodes", "before 2.20"): "on NCCL 2.20 or later",
+	} {
+		dir, out, _, status := reportOfLogs(t, "table", text)
+		if out = strings.Join(strings.Fields(strings.ReplaceAll(out, dir, "DIR")), " "); status != exitOK || !strings.Contains(out, want) {
+			t.Errorf("exit %d, expected %q in\n%s", status, want, out)
 		}
 	}
 }

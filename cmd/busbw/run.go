@@ -54,7 +54,7 @@ func (f *runFlags) newCommand() *cobra.Command {
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
   busbw run --ssh 'gpu-[01-16]' --as alltoall_perf --nodes 1,2,4,8,16 -b 1M -e 4G -f 4
   busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h`,
-		Args: noArgs,
+		Args: furtherFiles("workload"),
 		RunE: f.run,
 	}
 	fl := cmd.Flags()
@@ -125,7 +125,7 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	if err := f.applyOutputFlags(fl); err != nil {
 		return usageError{err}
 	}
-	if f.workload != "" && (len(f.Counts) > 1 || f.profile.name != "" || f.format == fmtutil.NCCLFormat || f.jsonFile != "") {
+	if f.workload != nil && (len(f.Counts) > 1 || f.profile.name != "" || f.format == fmtutil.NCCLFormat || f.jsonFile != "") {
 		return usageError{errors.New("--workload measures one job on its own nodes: omit --profile, -J, --format nccl and a list of --nodes")}
 	}
 	if err := cmp.Or(f.readWorkload(errs), f.dropJobLogging(errs)); err != nil {
@@ -143,7 +143,8 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	return nil
 }
 
-func (f *runFlags) run(cmd *cobra.Command, _ []string) (err error) {
+func (f *runFlags) run(cmd *cobra.Command, args []string) (err error) {
+	f.workload = append(f.workload, args...)
 	out, errs := cmd.OutOrStdout(), cmd.ErrOrStderr()
 	if err := f.loadProfile(errs); err != nil {
 		return err

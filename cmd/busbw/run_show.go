@@ -14,6 +14,7 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure"
+	"busbw/coordinator/plan"
 	"busbw/coordinator/verdict"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
@@ -63,9 +64,18 @@ func (f *runFlags) forVerdict(got measure.Outcome) verdict.Run {
 		NamesGPUs:   f.Request != nil && f.Request.NamesGPUs && f.memory != record.MemoryHost,
 		Trial:       verdict.Trial{GPUs: f.machineGPUs, Nodes: nodes, Ranks: ranks},
 		Sweep:       f.cluster.withLauncher(f.onSameRanks("sweep")),
+		SweepJob:    f.sweepOfWorkload(),
 		AfterChange: func(r *drift.Report) string { return f.nextAfterChange(r, f.profile.words()) },
 		Word:        func(step conclusion.Step) string { return f.word(step, got) },
 	}
+}
+
+// sweepOfWorkload returns a sweep of the run's --workload, or "".
+func (f *runFlags) sweepOfWorkload() string {
+	if f.workload == nil {
+		return ""
+	}
+	return f.onSameRanks("sweep") + " --workload " + textfmt.ShellQuote(plan.LikeArgument(f.workload)) + " --env NCCL_PROTO=LL,LL128"
 }
 
 // onSameNodes returns a command for the nodes of this run.

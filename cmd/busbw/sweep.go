@@ -83,7 +83,7 @@ fails and a variant cures that.`,
   busbw sweep --join 10.0.0.1 --secret-file key --file old=old.env --file new=new.env
   busbw sweep --local 1x2 --env NCCL_ALGO=Ring,Tree --sizes 8,1M    # a trial that needs no GPU
   busbw sweep --resume results/20261130-101500-3f2a-sweep`,
-		Args: noArgs,
+		Args: furtherFiles("workload"),
 		RunE: f.run,
 	}
 	fl := cmd.Flags()
@@ -121,7 +121,8 @@ fails and a variant cures that.`,
 	return cmd
 }
 
-func (f *sweepFlags) run(cmd *cobra.Command, _ []string) error {
+func (f *sweepFlags) run(cmd *cobra.Command, args []string) error {
+	f.workload = append(f.workload, args...)
 	given := givenTestFlags(cmd.Flags())
 	if f.resume != "" {
 		if err := f.loadResumed(cmd.Flags()); err != nil {

@@ -62,6 +62,11 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	v.Limits.requireEvidence(c)
 	if calls := loaded.Attachments.Calls; len(calls) > 0 && len(loaded.Records) == 0 && c.OK() && c.Nodes == "" {
 		c.Nodes, c.Data = calls.Summary(), ""
+		if _, err := calls.Tests(); err != nil {
+			c.AddNote("--workload cannot measure this job: " + err.Error())
+		} else {
+			c.Propose(conclusion.StepGoOn, "busbw run --workload "+textfmt.ShellQuote(likeArgument(files))+" --ssh HOSTS")
+		}
 	}
 	c.AddNote(loaded.Ends.Unlisted())
 	c.FillIn(v.Limits.wordForFiles)

@@ -26,6 +26,7 @@ type Run struct {
 	Trial       Trial
 
 	Sweep       string                       // the command that starts a sweep on the same ranks
+	SweepJob    string                       // the command that tunes for the run's --workload, or ""
 	AfterChange func(*drift.Report) string   // returns the step for nodes that are gone or slower, or ""
 	Word        func(conclusion.Step) string // adds the run's flags to a step
 }
@@ -74,6 +75,9 @@ func OfRun(got measure.Outcome, run Run, end error) (v Verdict) {
 	advisePlan(c, got.Results, []string{got.Stored.Path})
 	if got.Profile != "" && c.OK() {
 		c.Propose(conclusion.StepProfile, runWithProfile(got.Profile))
+	}
+	if c.OK() {
+		c.Propose(conclusion.StepGoOn, run.SweepJob)
 	}
 	c.Propose(conclusion.StepPlot, "busbw report --plot "+textfmt.ShellQuote(got.Stored.Path))
 	v.Limits.requireEvidence(c)

@@ -53,7 +53,7 @@ func endsEarlyOnMostNodes(results []record.Result) bool {
 	return !isLarge(&last) && last.NominalBytes() < largest.NominalBytes()
 }
 
-// likeArgument returns the value of --like, or a placeholder.
+// likeArgument returns the value of --like or --workload, or a placeholder.
 func likeArgument(files []string) string {
 	if len(files) > maxListed || slices.Contains(files, "-") {
 		return "DIRECTORY"

@@ -243,3 +243,14 @@ func TestVerdictOfAttachments(t *testing.T) {
 		}
 	}
 }
+
+// A job has its own sizes, and the smaller ones fill no healthy port.
+func TestLineRateOfAWorkload(t *testing.T) {
+	for bytes, slow := range map[int64]bool{1 << 20: false, 32 << 20: false, 128 << 20: true} {
+		r := allReduceAt(record.CrossScope, bytes, 20)
+		r.Limit, r.Logged = &record.Limit{Name: record.LineRateLimit, GBps: 50}, &record.Logged{Calls: 2, MinBytes: bytes, MaxBytes: bytes}
+		if got := FromResults([]record.Result{r}); got.Slow != slow {
+			t.Errorf("%d B at 40 %%: %+v", bytes, got)
+		}
+	}
+}

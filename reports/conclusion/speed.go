@@ -16,6 +16,7 @@ import (
 const (
 	latencyBoundBytes   = 32 << 10 // below this size, latency dominates the time
 	bandwidthBoundBytes = 1 << 20  // from this size on, bandwidth dominates the time
+	portFillingBytes    = 64 << 20 // a job's smaller sizes say little about the ports
 	healthyPortShare    = 0.8      // of the line rate, which healthy nodes reach with large messages
 )
 
@@ -346,7 +347,8 @@ func (h headline) belowLineRate() *record.Measurement {
 	for _, m := range h.fastest {
 		share, ok := m.Utilization()
 		isRated := ok && m.Scope == record.CrossScope && !m.Limit.Measured() && !m.IsImported() // a log's rate is only stated
-		if isRated && m.RequestedBytes() >= bandwidthBoundBytes && share < healthyPortShare {
+		isLarge := m.RequestedBytes() >= bandwidthBoundBytes && (m.Logged == nil || m.Bytes >= portFillingBytes)
+		if isRated && isLarge && share < healthyPortShare {
 			return m
 		}
 	}

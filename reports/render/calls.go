@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"encoding/json"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"strings"
 
 	"busbw/reports/fmtutil"
+	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
 	"busbw/reports/textfmt"
 	"busbw/reports/workload"
@@ -18,21 +20,30 @@ import (
 
 // This file shows what a job communicates.
 
-// The cases that are listed. The formats for programs, and detail, have all.
+// The rows that are listed. The formats for programs, and detail, have all cases.
 const (
 	maxCallsOnScreen = 20
 	maxCallsOnPage   = 200
 )
 
-// callsTable returns at most n of the cases as text.
+// callsTable returns the cases as at most n rows. If there are more, similar sizes share a row.
 func callsTable(calls workload.Table, n int) *pageTable {
 	t := &pageTable{
 		Name: "Calls of NCCL", Label: "Calls of NCCL", Heads: []string{"op", "type", "size", "ranks", "nodes", "calls", "share"},
 		Caption: "Calls are those of the busiest GPU, and the share is of calls × size.",
 	}
-	shown, total := calls[:min(n, len(calls))], calls.Volume()
-	for _, c := range shown {
-		size, nodes := textfmt.Size(c.Bytes), textfmt.None
+	rows, total := sliceutil.Map(calls, func(c workload.Case) workload.Table { return workload.Table{c} }), calls.Volume()
+	if len(rows) > n {
+		rows = calls.Similar()
+		slices.SortStableFunc(rows, func(a, b workload.Table) int { return cmp.Compare(b.Volume(), a.Volume()) })
+		t.Caption += fmt.Sprintf(" --format detail lists all %d cases.", len(calls))
+	}
+	for _, row := range rows[:min(n, len(rows))] {
+		c, nodes := row[0], textfmt.None
+		if len(row) > 1 {
+			c.MinBytes, c.Bytes = c.PowerOfTwo(), 2*c.PowerOfTwo()
+		}
+		size := textfmt.Size(c.Bytes)
 		if c.MinBytes > 0 {
 			size = textfmt.Size(c.MinBytes) + " to " + size
 		}
@@ -40,12 +51,11 @@ func callsTable(calls workload.Table, n int) *pageTable {
 			nodes = strconv.Itoa(c.Nodes)
 		}
 		t.Rows = append(t.Rows, []string{
-			c.Op, c.Dtype, size, strconv.Itoa(c.Ranks), nodes, strconv.FormatInt(c.Calls, 10), textfmt.Percent(c.Volume() / total),
+			c.Op, c.Dtype, size, strconv.Itoa(c.Ranks), nodes, strconv.FormatInt(row.Calls(), 10), textfmt.Percent(row.Volume() / total),
 		})
 	}
-	if rest := calls[len(shown):]; len(rest) > 0 {
-		t.Caption += fmt.Sprintf(" --format detail lists %s, with a share of %s.", textfmt.Count(len(rest), "more case"),
-			textfmt.Percent(rest.Volume()/total))
+	if len(rows) > n {
+		t.Caption += " Those not shown have a share of " + textfmt.Percent(slices.Concat(rows[n:]...).Volume()/total) + "."
 	}
 	return t
 }

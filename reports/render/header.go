@@ -224,7 +224,9 @@ func headerRows(run []record.Result) []headerRow {
 	if len(measured) == 0 {
 		return rows
 	}
-	rows = append(rows, headerRow{"compare", ncclTestsText(measured)})
+	if measured[0].Logged == nil { // nccl-tests cannot run a job's cases
+		rows = append(rows, headerRow{"compare", ncclTestsText(measured)})
+	}
 	if text := threadsText(measured); text != "" {
 		rows = append(rows, headerRow{"threads", text})
 	}

@@ -51,6 +51,8 @@ func TestWorkloadIsRefusedBeforeAnyLaunch(t *testing.T) {
 	}{
 		{"run --workload logs --local 1x2", exitUsage, "need 2 nodes with 8 GPUs"},
 		{"sweep --workload logs --local 1x2 --env NCCL_PROTO=LL", exitUsage, "need 2 nodes with 8 GPUs"},
+		{"run --workload plain.log logs --local 1x2", exitUsage, "need 2 nodes with 8 GPUs"}, // as a shell expands a pattern
+		{"sweep --workload logs --workload plain.log plain.log --local 1x2 --env NCCL_PROTO=LL", exitUsage, "need 2 nodes with 8 GPUs"},
 		{"run --workload logs --sizes 1M --split DIV2", exitUsage, "omit --sizes, --split"},
 		{"sweep --workload logs --engine native --env NCCL_ALGO=Ring", exitUsage, "omit --engine native"},
 		{"run --workload logs --inplace both", exitUsage, "--inplace"},
@@ -80,6 +82,12 @@ func TestWorkloadOnNCCL(t *testing.T) {
 	want := []string{"all_gather bfloat16 42 1 3 30 0 pipelined", "all_reduce int64 8008 2 2 40 0 pipelined"}
 	if !slices.Equal(got, want) || !strings.Contains(said, "of the logged collectives'") || !strings.Contains(said, "79 % in cases without") {
 		t.Errorf("measured %q, expected %q", got, want)
+	}
+	if !strings.Contains(said, "busbw sweep --local 2x2 --workload logs --env NCCL_PROTO=LL,LL128") {
+		t.Error("the next step is no sweep of the same job")
+	}
+	if strings.Contains(said, "to compare") || strings.Contains(said, "nccl-tests") {
+		t.Error("a workload cannot be compared with nccl-tests")
 	}
 
 	const sweep = "sweep --workload logs --local 2x2 -n 2 --env NCCL_PROTO=LL --launches 2 --aa 0 --output sweep"
