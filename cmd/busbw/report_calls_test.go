@@ -135,3 +135,13 @@ func TestWorkloadOfSeveralFiles(t *testing.T) {
 		t.Errorf("%+v (%v), expected %+v", got, err, want)
 	}
 }
+
+func TestWorkloadBesideResults(t *testing.T) {
+	dir, _, _, _ := reportOfLogs(t, "csv", exampleText(t, exampleJob+"/nccl.gpu000.4100.log"))
+	results, err := filepath.Glob("../../docs/examples/sweep/*.jsonl.zst")
+	must(t, err)
+	must(t, os.WriteFile(filepath.Join(dir, "run.jsonl.zst"), []byte(exampleText(t, results[0])), 0o600))
+	if got, warnings, err := inputs.ReadWorkload([]string{dir}); err != nil || len(got) != 5 || len(warnings) > 0 {
+		t.Errorf("%+v, %q, %v", got, warnings, err)
+	}
+}

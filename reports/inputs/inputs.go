@@ -39,6 +39,7 @@ type Options struct {
 	MaxResultsFiles int                    // of one directory
 	Skip            []fs.FileInfo          // files and subdirectories that no directory stands for
 	NewChecker      func() imports.Checker // for each log
+	OnlyLogs        bool                   // a directory stands for its logs, even if it has results files
 	Others          OtherReader
 	Reduce          func([]record.Result) // changes the records of each file before the next is read
 

@@ -87,7 +87,7 @@ func (s *search) readLevel(top string, names []string) (below []string, err erro
 			dir.Subdirectories = slices.DeleteFunc(dir.Subdirectories, store.IsConfirmation)
 		}
 		below = append(below, slices.SortedFunc(slices.Values(s.unskipped(dir.Subdirectories)), textfmt.CompareNatural)...)
-		if len(dir.Results) > 0 { // they may have been imported from the logs beside them, which would then count twice
+		if len(dir.Results) > 0 && !s.OnlyLogs { // they may have been imported from the logs beside them, which would then count twice
 			s.isFound, s.resultsFiles = true, s.resultsFiles+len(dir.Results)
 			results = append(results, dir.Results...)
 			if dir.Report != "" {

@@ -12,7 +12,7 @@ import (
 
 // ReadWorkload returns the calls in the logs of a job. Its error wraps [workload.ErrNoCalls] if there are none.
 func ReadWorkload(args []string) (table workload.Table, warnings []string, err error) {
-	set, err := Read(args, Options{})
+	set, err := Read(args, Options{OnlyLogs: true})
 	switch table = set.Attachments.Calls; {
 	case err != nil && (len(table) > 0 || !errors.Is(err, ErrNoResults)):
 		return nil, set.Warnings, err
