@@ -130,7 +130,7 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 		c.byHost = hosts.comparePooled(sides, apart, o)
 	}
 	if o.Gated && o.History != nil {
-		c.past = newPast(sides, apart, hostsVary, o)
+		c.past = newPast(sides, cases, order, apart, hostsVary, o)
 	}
 	cases, order, sides = hosts.cases, hosts.order, hosts.withoutUnusedRuns(sides)
 	c.pooling = hosts.poolingNote()

@@ -26,9 +26,13 @@ type past struct {
 	cases map[string][][]record.Result // of the rows of first, with all earlier launches
 }
 
-// newPast compares the variants with the first launches of the baseline, on the same hosts if possible.
-func newPast(sides []Side, apart []string, hostsVary bool, o CompareOptions) *past {
-	cases, order := groupByCase(sides, apart)
+// newPast compares the variants with the first launches of the baseline, on the same hosts if possible. It shares the records
+// of grouped, and does not change them.
+func newPast(sides []Side, grouped map[string][][]record.Result, order, apart []string, hostsVary bool, o CompareOptions) *past {
+	cases := make(map[string][][]record.Result, len(grouped))
+	for k, bySide := range grouped {
+		cases[k] = slices.Clone(bySide)
+	}
 	addFormerSettings(cases, order, apart, runAges(sides[0].Results))
 	hosts := matchHosts(cases, order, hostsVary, o.Gated)
 	p := &past{files: o.History, first: &Comparison{Margin: o.Margin}, cases: maps.Clone(hosts.cases)}
@@ -66,13 +70,15 @@ func addFormerSettings(cases map[string][][]record.Result, order, apart []string
 		ends := newSettingEnds(cases, keys, apart, ages)
 		keys = sliceutil.Filter(keys, func(k string) bool { return len(cases[k][0]) > 0 })
 		for _, k := range sliceutil.Filter(keys, func(k string) bool { return firstOf(cases[k][1:], anyRecord) != nil }) {
-			all, first := cases[k][0], cases[k][0][0]
+			all, first := slices.Clip(cases[k][0]), cases[k][0][0]
 			for _, other := range keys {
 				if other != k && ends.isReplaced(&cases[other][0][0], &first, apart, ages[first.Run]) {
 					all = append(all, cases[other][0]...)
 				}
 			}
-			slices.SortStableFunc(all, func(a, b record.Result) int { return cmp.Compare(ages[a.Run], ages[b.Run]) })
+			if byAge := func(a, b record.Result) int { return cmp.Compare(ages[a.Run], ages[b.Run]) }; !slices.IsSortedFunc(all, byAge) {
+				all = slices.SortedStableFunc(slices.Values(all), byAge)
+			}
 			cases[k][0] = all
 		}
 	}
