@@ -45,7 +45,10 @@ func (f *reportFlags) newOtherInputs(args []string) *otherInputs {
 // Read implements inputs.OtherReader.
 func (o *otherInputs) Read(source textio.Source) bool {
 	file := capture.ReadFile(source, o.check.rate)
-	err := o.tables.ReadTables(source)
+	err := parse.ErrNoTable
+	if !file.IsKernelLog() { // searching that for pairs would take five times as long as checking it
+		err = o.tables.ReadTables(source)
+	}
 	isTable, isToolOutput := err == nil, file.HasToolOutput()
 	isUnknown := !isTable && !isToolOutput
 	if isToolOutput || isUnknown {

@@ -16,15 +16,16 @@ import (
 // A Checker receives the text of a log, and finds in it what busbw check --from does.
 type Checker interface {
 	io.Writer
-	Problems() []record.Finding
+	// Problems gets the job of the text, or nil, so that it need not parse the log again. That job has no Comparison.
+	Problems(*Job) []record.Finding
 	// ExceededLimit returns its limit in bytes if the text was too long to check, and otherwise 0.
 	ExceededLimit() int64
 }
 
 // check adds the problems in the log of a file, and records if that leaves any out.
-func (t *Text) check(file string, checker Checker) {
+func (t *Text) check(file string, checker Checker, job *Job) {
 	command := ", run busbw check --from " + textfmt.ShellQuote(file)
-	switch more, limit := t.addChecks(checker.Problems()), checker.ExceededLimit(); {
+	switch more, limit := t.addChecks(checker.Problems(job)), checker.ExceededLimit(); {
 	case more > 0:
 		t.unlisted = "for " + textfmt.Count(more, "more finding") + command
 	case t.IsLog && limit > 0:

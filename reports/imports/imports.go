@@ -110,9 +110,9 @@ func ReadChecked(in *textio.Text, path string, checker Checker, emit func(record
 		return Read(in, name, emit)
 	}
 	in.Tee(checker) // a pipe cannot be read twice
-	text, err := Read(in, name, emit)
+	text, job, err := readWithJob(in, name, emit)
 	if text != nil && !text.IsEmpty() && !text.Own {
-		text.check(path, checker)
+		text.check(path, checker, job)
 	}
 	return text, err
 }
@@ -143,16 +143,24 @@ func ReadDumps(files []textio.Source, name string, emit func(record.Result) erro
 // Read parses a stream in bounded memory. It calls emit for each record as soon as its run is complete, and returns
 // everything else. name stands for the stream in messages and in the names of runs.
 func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, error) {
+	text, _, err := readWithJob(r, name, emit)
+	return text, err
+}
+
+// readWithJob also returns the job, if the stream is a log that could be read to its end.
+func readWithJob(r io.Reader, name string, emit func(record.Result) error) (text *Text, job *Job, err error) {
 	in, err := textio.New(r, name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer in.Close()
-	text := &Text{Name: name}
+	text = &Text{Name: name}
+	wrong := wrongRuns{}
 	sink := parser.NewSink(name, func(r record.Result) error {
 		if text.Own {
 			text.stored.addStored(&r)
 		}
+		wrong.add(&r)
 		return emit(r)
 	})
 	switch detectFormat(in.Peek(headBytes)) {
@@ -167,10 +175,12 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	case formatJSON:
 		text.straggler, err = readJSON(sink, in)
 	case formatText:
-		job, calls := nccltests.NewJob(), new(nccllog.Calls)
-		err = readLines(sink, job, calls, in)
+		reader, calls := nccltests.NewJob(), new(nccllog.Calls)
+		if err = readLines(sink, reader, calls, in); err == nil {
+			job = new(concludeJob(reader, sink, wrong))
+		}
 		text.addCalls(sink, calls)
-		text.IsLog, text.path, text.parts = true, ncclpath.Of(job.NCCL.Paths()), job.Parts
+		text.IsLog, text.path, text.parts = true, ncclpath.Of(reader.NCCL.Paths()), reader.Parts
 	}
 	if sink.Err() != nil {
 		err = sink.Err()
@@ -180,7 +190,7 @@ func Read(r io.Reader, name string, emit func(record.Result) error) (*Text, erro
 	text.Findings, text.Calls = sink.Findings, sink.Calls
 	text.Warnings = append(text.Warnings, sink.Warnings()...)
 	text.Warnings = append(text.Warnings, in.TakeWarnings()...)
-	return text, err
+	return text, job, err
 }
 
 // addCalls adds the calls of a log, unless they may be those of a benchmark.

@@ -40,32 +40,45 @@ type Problem struct {
 func ReadJob(r io.Reader) (Job, error) {
 	const name = "the log"
 	reader := nccltests.NewJob()
-	job := Job{NCCL: reader.NCCL}
 	in, err := textio.New(r, name)
 	if err != nil {
-		return job, err
+		return Job{NCCL: reader.NCCL}, err
 	}
 	defer in.Close()
-	hasWrongRows := map[string]bool{} // by run
+	wrong := wrongRuns{}
 	var results []*record.Result
 	sink := parser.NewSink(name, func(r record.Result) error {
 		results = append(results, &r)
-		if r.HasWrongData() {
-			hasWrongRows[r.Run] = true
-		}
+		wrong.add(&r)
 		return nil
 	})
 	if err := readLines(sink, reader, new(nccllog.Calls), in); err != nil {
-		return job, err
+		return Job{NCCL: reader.NCCL}, err
 	}
-	text := &Text{Runs: sink.Runs, Findings: sink.Findings, Records: sink.Records}
+	job := concludeJob(reader, sink, wrong)
 	job.Comparison = Comparison{reader.Parts, trialsOf(results)}
+	return job, nil
+}
+
+// wrongRuns holds the runs that have a row with wrong data.
+type wrongRuns map[string]bool
+
+func (w wrongRuns) add(r *record.Result) {
+	if r.HasWrongData() {
+		w[r.Run] = true
+	}
+}
+
+// concludeJob returns the job of a log that has been parsed, without its Comparison.
+func concludeJob(reader *nccltests.Job, sink *parser.Sink, hasWrongRows wrongRuns) Job {
+	job := Job{NCCL: reader.NCCL}
+	text := &Text{Runs: sink.Runs, Findings: sink.Findings, Records: sink.Records}
 	job.HasTest, job.Failed = len(text.Runs) > 0, text.Bad() || len(hasWrongRows) > 0
 	for i := range text.Runs {
 		job.addRun(&text.Runs[i], hasWrongRows[text.Runs[i].Run])
 	}
 	if !job.Failed {
-		return job, nil
+		return job
 	}
 	job.Errors, job.Warnings = reader.Errors(), map[string]record.CauseRank{}
 	job.HasEnded = len(job.Errors) > 0 || hasInterruptedTest(text.Runs)
@@ -83,7 +96,7 @@ func ReadJob(r io.Reader) (Job, error) {
 		problem := Problem{Finding: record.Finding{Got: cause.Got, Remedy: cause.Remedy, Retry: cause.Retry}}
 		job.Unfinished = slices.Insert(job.Unfinished, 0, problem)
 	}
-	return job, nil
+	return job
 }
 
 func hasInterruptedTest(runs []Run) bool {

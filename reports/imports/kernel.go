@@ -19,6 +19,19 @@ func isKernelMessage(line []byte) bool {
 	return beginsWithLetter && !mayBeOfJob(string(message))
 }
 
+// IsKernelLog reports whether each line of a text has the form of the kernel's log. dmesg and journalctl indent the further lines
+// of a message by the width of their prefix, and journalctl adds lines such as "-- Boot 1f2e --".
+func IsKernelLog(text []byte) bool {
+	indent := bytes.Repeat([]byte(" "), len("[    0.000000] "))
+	for line := range bytes.Lines(text) {
+		isAdded := bytes.HasPrefix(line, indent) || bytes.HasPrefix(line, []byte("-- ")) || len(bytes.TrimSpace(line)) == 0
+		if !isAdded && cutKernelPrefix(line) == nil {
+			return false
+		}
+	}
+	return true
+}
+
 // cutKernelPrefix returns what follows the prefix of dmesg, syslog or journalctl, or nil if the line has none.
 func cutKernelPrefix(line []byte) []byte {
 	const maxHeader = 128 // bytes; a time and a host name

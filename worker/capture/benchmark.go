@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/findingid"
+	"busbw/reports/imports"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -19,6 +20,7 @@ const MaxBenchmarkBytes = 4 << 20
 type BenchmarkLog struct {
 	text    bytes.Buffer
 	tooLong bool
+	hasGaps bool // lines were dropped, so the others have new numbers
 
 	lineStart int             // of the last line in text, which is not whole yet
 	callers   map[string]bool // the threads that have called NCCL since the last other line
@@ -44,6 +46,7 @@ func (b *BenchmarkLog) endLine() {
 		b.callers = nil
 	case b.callers[string(caller)]:
 		b.text.Truncate(b.lineStart)
+		b.hasGaps = true
 	case b.callers == nil:
 		b.callers = map[string]bool{string(caller): true}
 	default:
@@ -62,11 +65,14 @@ func (b *BenchmarkLog) ExceededLimit() int64 {
 
 // Problems returns the warnings and failures in the text, except those that package nccllog finds by itself. A part of a text
 // may lack what refutes a finding, so one that is too long has none.
-func (b *BenchmarkLog) Problems() []record.Finding {
+func (b *BenchmarkLog) Problems(job *imports.Job) []record.Finding {
 	if b.tooLong {
 		return nil
 	}
-	got, err := Read(&b.text, "", 0)
+	if b.hasGaps {
+		job = nil
+	}
+	got, err := readWithJob(&b.text, "", 0, job)
 	if err != nil { // it holds nothing but the benchmark
 		return nil
 	}

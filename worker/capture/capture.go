@@ -54,11 +54,18 @@ type Reading struct {
 	jobs     imports.Comparison
 	outputs  outputs
 	parts    partsByNode
+
+	isKernelLog bool // and nothing else
 }
 
 // Read parses and judges a capture. gbps is the expected rate of RDMA ports, or 0 if it is unknown. device names
 // the RDMA device that the output describes, if known; mlxlink does not print it.
-func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
+func Read(r io.Reader, device string, gbps float64) (Reading, error) {
+	return readWithJob(r, device, gbps, nil)
+}
+
+// readWithJob takes the job of the whole text, if that has been parsed already.
+func readWithJob(r io.Reader, device string, gbps float64, known *imports.Job) (got Reading, err error) {
 	in, err := textio.New(r, "the text")
 	if err != nil {
 		return got, err
@@ -75,20 +82,22 @@ func Read(r io.Reader, device string, gbps float64) (got Reading, err error) {
 	if strings.TrimSpace(text) == "" {
 		return got, textio.ErrEmpty
 	}
-	if got, err = judgeText(text, device, gbps); err != nil {
+	if got, err = judgeText(text, device, gbps, known); err != nil {
 		return got, err
 	}
 	if len(got.Findings)+len(got.progress)+len(got.Modules)+len(got.Counters) == 0 {
 		return got, ErrNothing
 	}
-	got.Warnings = in.TakeWarnings()
+	got.Warnings, got.isKernelLog = in.TakeWarnings(), got.outputs.has(kernelOutput) && imports.IsKernelLog(b)
 	return got, nil
 }
 
-func judgeText(text, device string, gbps float64) (Reading, error) {
-	text = expandJSON(text) // it may be on a line longer than section.MaxLine
+func judgeText(text, device string, gbps float64, known *imports.Job) (Reading, error) {
+	if expanded := expandJSON(text); expanded != text { // it may be on a line longer than section.MaxLine
+		text, known = expanded, nil
+	}
 	all := parseSections(text)
-	jobs, err := readJobs(all, text)
+	jobs, err := readJobs(all, text, known)
 	if err != nil {
 		return Reading{}, err
 	}
@@ -114,16 +123,20 @@ func differingHosts(job *logs.Job, found []record.Finding) []record.Finding {
 }
 
 // readJobs reads the job in each input of a text, and sets it in that input's sections.
-func readJobs(all []parsedSection, text string) (jobs []*logs.Job, err error) {
+func readJobs(all []parsedSection, text string, known *imports.Job) (jobs []*logs.Job, err error) {
 	byInput := map[*section.Input]*logs.Job{}
 	for i, s := range all {
 		job := byInput[s.Input]
 		if job == nil {
-			own := text
-			if s.Input != nil {
-				own = s.Input.Text()
+			switch {
+			case s.Input != nil:
+				job, err = logs.ReadJob(s.Input.Text())
+			case known != nil:
+				job = logs.NewJob(*known, text)
+			default:
+				job, err = logs.ReadJob(text)
 			}
-			if job, err = logs.ReadJob(own); err != nil {
+			if err != nil {
 				return nil, err
 			}
 			jobs, byInput[s.Input] = append(jobs, job), job

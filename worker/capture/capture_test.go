@@ -116,6 +116,6 @@ func BenchmarkJudge(b *testing.B) {
 // Judge parses a text and returns its findings. Output of different nodes, marked by headings or line prefixes, is
 // judged separately.
 func Judge(text string, gbps float64) []record.Finding {
-	got, _ := judgeText(text, "", gbps) // a text that cannot be decoded has no findings
+	got, _ := judgeText(text, "", gbps, nil) // a text that cannot be decoded has no findings
 	return append(logs.FollowLostPeers(got.Findings, got.Writers), ib.CheckCounters(got.Counters)...)
 }

@@ -48,6 +48,9 @@ func (f *File) HasToolOutput() bool {
 	return f.Err == nil && (len(f.Writers) == 0 || len(f.outputs) > 0)
 }
 
+// IsKernelLog reports whether a file has the kernel's messages and nothing else.
+func (f *File) IsKernelLog() bool { return f.isKernelLog }
+
 // CheckOptions configure CheckFiles.
 type CheckOptions struct {
 	Name string  // stands for all files in errors

@@ -55,6 +55,16 @@ func (o outputs) add(node string, kind outputKind, isFull bool) {
 	}
 }
 
+// has reports whether any node has a kind of output.
+func (o outputs) has(kind outputKind) bool {
+	for of := range o {
+		if of.kind == kind {
+			return true
+		}
+	}
+	return false
+}
+
 // missing returns a finding for each node that lacks a kind of output that most nodes have. For ports, half of the nodes suffice.
 func (o outputs) missing(found []record.Finding) (out []record.Finding) {
 	nodes, count := map[string]bool{}, map[outputKind]int{}

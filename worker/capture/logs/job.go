@@ -26,6 +26,11 @@ type Job struct {
 // ReadJob reads the job in a text.
 func ReadJob(text string) (*Job, error) {
 	read, err := imports.ReadJob(strings.NewReader(text))
+	return NewJob(read, text), err
+}
+
+// NewJob returns the job of a text that has been parsed.
+func NewJob(read imports.Job, text string) *Job {
 	j := &Job{Job: read, errorAt: map[int]int{}}
 	for line := range section.SplitLines(text) {
 		j.hasLog = j.hasLog || nccllog.IsMessage(line)
@@ -36,7 +41,7 @@ func ReadJob(text string) (*Job, error) {
 			j.errorAt[e.Line] = i
 		}
 	}
-	return j, err
+	return j
 }
 
 // Failure returns the reason for which the job failed, or nil. An error in the output of system tools may be that of any
