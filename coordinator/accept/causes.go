@@ -129,6 +129,9 @@ func (p *problem) isSlowOnAnotherScale(q *problem, at place) bool {
 
 // limits reports whether p is a PCIe link that carries just what q's part reached.
 func (p *problem) limits(q *problem) bool {
+	if !q.hasRate() {
+		return false
+	}
 	s, isSlot := slotOf(p.finding)
 	switch {
 	case !isSlot:
@@ -136,8 +139,11 @@ func (p *problem) limits(q *problem) bool {
 	case q.culprit != nil:
 		return matchesSlot(q.culprit.GBps, s.gbps)
 	}
-	return q.test != nil && matchesSlot(q.test.gbps, s.gbps)
+	return matchesSlot(q.test.gbps, s.gbps)
 }
+
+// hasRate reports whether p is from a test that measures a part.
+func (p *problem) hasRate() bool { return p.culprit != nil || p.test != nil }
 
 // A fault is a root cause and its symptoms.
 type fault struct {

@@ -43,8 +43,11 @@ func matchesSlot(gbps, slot float64) bool { return math.Abs(gbps-slot) <= slotTo
 
 // slotOf returns the slot of a pcie-link finding.
 func slotOf(f record.Finding) (pcieSlot, bool) {
+	if f.Slot == nil {
+		return pcieSlot{}, false
+	}
 	for _, s := range pcieSlots() {
-		if f.Slot != nil && s.gts == f.Slot.GTs && s.lanes == f.Slot.Lanes {
+		if s.gts == f.Slot.GTs && s.lanes == f.Slot.Lanes {
 			return s, true
 		}
 	}

@@ -27,7 +27,8 @@ func Describe(sample []float64) (s Stats, ok bool) {
 	if n == 0 {
 		return s, false
 	}
-	sorted := slices.Sorted(slices.Values(sample))
+	sorted := slices.Clone(sample)
+	slices.Sort(sorted)
 	s = Stats{N: n, Min: sorted[0], Median: MedianOfSorted(sorted), Max: sorted[n-1]}
 	if lo, hi, ok := MedianRanks(n); ok {
 		s.Interval = &[2]float64{sorted[lo-1], sorted[hi-1]}
