@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 
 	"busbw/reports/compare"
@@ -39,18 +40,8 @@ func TestComparisonNeedsFewSamples(t *testing.T) {
 	var whole, read []compare.Side
 	for i, stall := range []float64{1, 20} {
 		s := compare.Side{Label: fmt.Sprint("run", i), Results: stallingRun(fmt.Sprint(i), stall)}
-		var text []byte
-		for _, r := range s.Results {
-			line, err := store.Encode(r)
-			if err != nil {
-				t.Fatal(err)
-			}
-			text = append(append(text, line...), '\n')
-		}
 		path := filepath.Join(t.TempDir(), s.Label+".jsonl")
-		if err := os.WriteFile(path, text, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		writeRun(t, path, s.Results)
 		side, _, err := ReadVariant(path)
 		if err != nil {
 			t.Fatal(err)
@@ -73,5 +64,60 @@ func TestComparisonNeedsFewSamples(t *testing.T) {
 	}
 	if got, want := render(read), render(whole); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+func writeRun(t *testing.T, path string, results []record.Result) {
+	var text []byte
+	for _, r := range results {
+		line, err := store.Encode(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(append(text, line...), '\n')
+	}
+	if err := os.WriteFile(path, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A gate on a directory of earlier nights decides as it does with all samples.
+func TestGateNeedsFewSamples(t *testing.T) {
+	dir := t.TempDir()
+	whole := compare.Side{Label: "baseline"}
+	for night := range 3 {
+		results := stallingRun(fmt.Sprint("night", night), float64(1+night))
+		writeRun(t, filepath.Join(dir, fmt.Sprint(night, ".jsonl")), results)
+		whole.Results = append(whole.Results, results...)
+	}
+	read, history, _, err := ReadBaseline(dir, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for stall, want := range map[float64]record.Verdict{1: record.Pass, 2: record.Fail, 20: record.Fail} {
+		today := compare.Side{Label: "today", Results: stallingRun("today", stall)}
+		gate := func(base compare.Side) compare.Gate {
+			c, err := compare.Compare([]compare.Side{base, today}, compare.CompareOptions{Margin: 0.02, Gated: true, History: history})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return compare.ApplyGate(c, 0.05)
+		}
+		got, all := gate(read), gate(whole)
+		if !reflect.DeepEqual(got, all) || got.Conclusion.Failed() != (want == record.Fail) {
+			t.Errorf("stalls of %g: got\n%+v\nwant %s and\n%+v", stall, got, want, all)
+		}
+	}
+}
+
+// The first sample identifies a launch that is on both sides, and the calls of a training job are counted.
+func TestCondenseKeepsWhatAComparisonReads(t *testing.T) {
+	results := stallingRun("run", 20)[2:3]
+	results = append(results, stallingRun("job", 20)[2])
+	results[1].Source = record.FromTraining
+	first := results[0].Seconds[0]
+	compare.Condense(results)
+	if test, job := results[0].Seconds, results[1].Seconds; len(test) > 3 || test[0] != first || len(job) != 100 {
+		t.Errorf("a test keeps %v, and a job %d of 100 samples", test, len(job))
 	}
 }

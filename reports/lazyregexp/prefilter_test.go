@@ -121,3 +121,42 @@ func TestAnyWordAgreesWithSearch(t *testing.T) {
 		}
 	}
 }
+
+// randomPattern returns a pattern with at most depth levels of operators.
+func randomPattern(random *rand.Rand, depth int) string {
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	if depth == 0 {
+		return pick("a", "B", "ab", "Ba", "a B", " ", ".", "[aB]", `\s`, "μ", "^", "$", `\b`)
+	}
+	sub := func() string { return randomPattern(random, random.IntN(depth)) }
+	switch random.IntN(3) {
+	case 0:
+		return sub() + sub() + sub()
+	case 1:
+		choices := make([]string, 2+random.IntN(4))
+		for i := range choices {
+			choices[i] = sub()
+		}
+		return "(?:" + strings.Join(choices, "|") + ")"
+	}
+	return pick("(", "(?:", "(?i:", "(?m:") + sub() + ")" + pick("", "?", "*", "+", "{0,2}", "{2}")
+}
+
+func TestPrefilterOfRandomPatterns(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	lines := []string{""}
+	for i := 0; len(lines) < 400; i++ {
+		for _, c := range []string{"a", "A", "b", "B", " ", "\n", "μ"} {
+			lines = append(lines, lines[i]+c)
+		}
+	}
+	for range 2000 {
+		expr := randomPattern(random, 3)
+		filter, re := newPrefilter(expr), regexp.MustCompile(expr)
+		for _, l := range lines {
+			if !filter.passes(l) && re.MatchString(l) {
+				t.Fatalf("%s rejects %q", expr, l)
+			}
+		}
+	}
+}
