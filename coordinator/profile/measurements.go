@@ -34,9 +34,12 @@ type measurement struct {
 
 // measurements returns the valid measurements of the results. domains is as from Domains, and may be empty. With byRun, groups
 // of different runs are distinct.
-func (p *Profile) measurements(results []record.Result, domains map[string]string, byRun bool) (out []measurement) {
-	for i := range results {
-		r := &results[i]
+func (p *Profile) measurements(results []record.Result, domains map[string]string, byRun bool) []measurement {
+	return p.measurementsOf(sliceutil.Pointers(results), domains, byRun)
+}
+
+func (p *Profile) measurementsOf(results []*record.Result, domains map[string]string, byRun bool) (out []measurement) {
+	for _, r := range results {
 		if r.Scope == record.PairScope || r.Scope == record.DeviceScope {
 			continue
 		}

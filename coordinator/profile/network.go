@@ -121,16 +121,8 @@ func FoundInChecks(nodes []record.Topology, checked []record.NodeFacts) Found {
 }
 
 // FoundInResults returns the hardware that results record. Logs have no network, and older pair tests only the rate of a port.
-func FoundInResults(results []record.Result) (found Found) {
-	for i := range results {
-		found.Network = cmp.Or(found.Network, results[i].Network)
-		if found.Slots == nil {
-			found.Slots = results[i].NICSlots
-		}
-		found.gpus.model = cmp.Or(found.gpus.model, gpuModelOf(&results[i]))
-		found.portsAtOnce = max(found.portsAtOnce, railsAtOnce(&results[i]))
-	}
-	found.gpus.nearNICs = true // a test in GPU memory shows that it was meant
+func FoundInResults(results []record.Result) Found {
+	found := statedIn(sliceutil.Pointers(results))
 	if found.Network.Ports > 0 {
 		return found
 	}
@@ -138,6 +130,20 @@ func FoundInResults(results []record.Result) (found Found) {
 		const step = 25 // Gb/s; pair tests store the rate less the headers
 		found.Network.Gbps = step * math.Ceil(8*t.LineGBps/step)
 	}
+	return found
+}
+
+// statedIn is FoundInResults without the line rate that tests between nodes imply.
+func statedIn(results []*record.Result) (found Found) {
+	for _, r := range results {
+		found.Network = cmp.Or(found.Network, r.Network)
+		if found.Slots == nil {
+			found.Slots = r.NICSlots
+		}
+		found.gpus.model = cmp.Or(found.gpus.model, gpuModelOf(r))
+		found.portsAtOnce = max(found.portsAtOnce, railsAtOnce(r))
+	}
+	found.gpus.nearNICs = true // a test in GPU memory shows that it was meant
 	return found
 }
 

@@ -35,9 +35,9 @@ func (u *Usual) IsBelowRange() bool { return u.GBps < u.Normal.Slow }
 func (u *Usual) IsBelowPeers() bool { return straggler.GPUTransfer.Slow(u.GBps, u.PeerGBps) }
 
 // Usual returns each test within a node. All results are of the same GPU model.
-func (p *Profile) Usual(results []record.Result, predict Predictor) (all []Usual) {
+func (p *Profile) Usual(results []*record.Result, predict Predictor) (all []Usual) {
 	type test struct{ group, op string }
-	inNode := sliceutil.Filter(p.measurements(results, nil, true), func(g measurement) bool { return g.nodes == 1 })
+	inNode := sliceutil.Filter(p.measurementsOf(results, nil, true), func(g measurement) bool { return g.nodes == 1 })
 	peers := peersByCase(inNode)
 	for _, sizes := range sliceutil.GroupBy(inNode, func(g measurement) test { return test{g.group, g.result.Op} }) {
 		g := &sizes[0]
@@ -135,8 +135,8 @@ func peersByCase(all []measurement) map[peerCase]peerMedian {
 }
 
 // BoardOf returns the profile that describes the GPUs of results: p if it states their NVLink, and otherwise Auto. p may be nil.
-func (p *Profile) BoardOf(results []record.Result) *Profile {
-	found := FoundInResults(results)
+func (p *Profile) BoardOf(results []*record.Result) *Profile {
+	found := statedIn(results)
 	statesNVLink := p != nil && p.GPUs != nil && p.GPUs.NVLinkGBps > 0
 	if statesNVLink && (found.gpus.model == "" || p.GPUs.fits(found.gpus.model)) {
 		return p.For(found)

@@ -57,14 +57,14 @@ func addSlowNodes(c *conclusion.Conclusion, results []record.Result, p *profile.
 
 // usualOf returns the tests of NCCL within a node that show its bandwidth. p may be nil.
 func usualOf(p *profile.Profile, results []record.Result) []*profile.Usual {
-	tests := sliceutil.Filter(results, func(r record.Result) bool {
+	tests := sliceutil.Filter(sliceutil.Pointers(results), func(r *record.Result) bool {
 		// The ranges are for the timing of nccl-tests. At large sizes, that of a run agrees with it.
-		showsBandwidth := isLarge(&r) || r.IsImported() && r.NominalBytes() >= minBandwidthBytes
+		showsBandwidth := isLarge(r) || r.IsImported() && r.NominalBytes() >= minBandwidthBytes
 		isTimedInNode := r.NodesPerGroup() == 1 && len(r.Seconds) > 0
-		return r.IsOfRunOrImport() && usesNCCL(&r) && isTimedInNode && showsBandwidth
+		return r.IsOfRunOrImport() && usesNCCL(r) && isTimedInNode && showsBandwidth
 	})
 	var all []profile.Usual
-	for _, own := range sliceutil.GroupViews(tests, (*record.Result).GPUModelName) {
+	for _, own := range sliceutil.GroupBy(tests, (*record.Result).GPUModelName) {
 		board := p.BoardOf(own)
 		all = append(all, board.Usual(own, plan.PredictorOf(board))...)
 	}
