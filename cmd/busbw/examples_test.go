@@ -107,6 +107,7 @@ func TestExamplesOfTheReadme(t *testing.T) {
 		`(?s)simulated.*meets all limits`,
 		`1 of 5 nodes failed \(simulated-4\)`,
 		`(?s)simulated.*nodes +1 +2 +4\n`,
+		`(?s)all_reduce +bfloat16 +32 MiB +8 +1 +24 +57 %.*run --workload`,
 		`(?s)\(simulated\).*NVLSTree.*use the tuner file`,
 		`(?s)gpu005 mlx5_2.*swap the cable.*1 of 6 nodes failed.*simulated`,
 	}

@@ -55,7 +55,7 @@ func TestLadderMatchesFullSimulation(t *testing.T) {
 	const leaves = "leaf: {nodes: 4, oversubscription: 2, latency_us: 1}\n"
 	const racks = "nodes: 8\ngpus_per_node: 4\nnvlink: {domain: 32, gb_per_s: 900}\nnic: {gb_per_s: 50, rail_optimized: true}\n" +
 		"leaf: {nodes: 16, oversubscription: 2, latency_us: 1}\n"
-	layouts := []layout{{small + leaves, 700}, {small, 1001}, {Example, 2048}, {Example, 1251}, {racks, 1200}}
+	layouts := []layout{{Example, 2048}, {small + leaves, 700}, {small, 1001}, {Example, 1251}, {racks, 1200}}
 	if testing.Short() {
 		layouts = layouts[:1]
 	}
