@@ -160,7 +160,8 @@ func (t *Tuning) adviseForWorkload(lines, file *Advice, trials []Trial) *Advice 
 		return file
 	}
 	lines.peak = ofLines.timeText()
-	if isFileUseful && lead >= -margin && slices.ContainsFunc(t.Settings[lines.Setting].changed, isChoiceVariable) {
+	isTie := lead >= -margin || ofLines.Between != nil && *ofFile.Change >= ofLines.Between[0] // noise can explain the rest
+	if isFileUseful && isTie && slices.ContainsFunc(t.Settings[lines.Setting].changed, isChoiceVariable) {
 		file.fallback = lines
 		return file
 	}

@@ -206,3 +206,23 @@ func TestFalseWinnersOfAWorkloadAreRare(t *testing.T) {
 		}
 	}
 }
+
+// A setting that wins one case, and equals the baseline in a noisier one, often leads by chance. Forcing it everywhere gains nothing.
+func TestNoiseRarelyPrefersAForcedChoiceToTheFile(t *testing.T) {
+	job := madeUpJob{variable: "NCCL_PROTO", noise: 0.15,
+		cases: []jobCase{{100, 10, []float64{10, 3}, nil}, {400, 10, []float64{5, 5}, nil}, {1600, 10, []float64{5, 5}, nil}}}
+	const sweeps = 100
+	files, forced := 0, 0
+	for seed := range uint64(sweeps) {
+		switch a := job.sweep(t, rand.New(rand.NewPCG(seed, 7))).Advice; {
+		case a == nil:
+		case a.Setting == 0:
+			files++
+		default:
+			forced++
+		}
+	}
+	if files < 0.9*sweeps || forced > 0.05*sweeps {
+		t.Errorf("%d sweeps advised the file %d times, and the variable %d times", sweeps, files, forced)
+	}
+}
