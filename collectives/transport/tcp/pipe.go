@@ -15,6 +15,8 @@ type pipe struct {
 	refused bool // by the kernel or a sandbox
 	socket  int  // for which the queued bytes are
 	queued  int
+	// sentInARow counts the large parts that the thread has sent since it last received one.
+	sentInARow int
 }
 
 // availableTo reports whether the pipe can take bytes for the socket. The first call opens it.

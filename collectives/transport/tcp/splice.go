@@ -21,6 +21,10 @@ const (
 	// minCopiedTail is Linux's default limit for a send buffer (net.ipv4.tcp_wmem). With it, connections splice the same
 	// bytes however far their buffers have grown, so that pairs of nodes are comparable.
 	minCopiedTail = 4 << 20
+	// A thread that has sent oneWayParts in a row has time to copy, and the receiver reads a copy faster than pages of 4 KiB.
+	// Broadcasts of 512 KiB to 2 MiB lost 14 % by splicing. From minOneWayPart, the copy leaves the cache.
+	oneWayParts   = 8
+	minOneWayPart = 4 << 20
 )
 
 // header is that of the part that is being sent or received.
@@ -43,6 +47,9 @@ func (p *peerConns) isLarge(n int) bool {
 // Over a network, the rest fills the send buffer and is copied. The receipt is then back by the time that the last byte
 // fits into the buffer, so waiting for it does not leave the link idle, however long the round trip.
 func (s *stream) bytesToSplice(n int) int {
+	if n < minOneWayPart && s.pipe.sentInARow >= oneWayParts {
+		return 0
+	}
 	if !s.peer.local {
 		n -= max(minCopiedTail, sendBufferBytes(s.fd))
 	}
@@ -56,6 +63,7 @@ func (s *stream) bytesToSplice(n int) int {
 func (s *stream) startHeader(n int) {
 	h := &s.tx.header
 	h.left, h.spliced = headerBytes, s.bytesToSplice(n)
+	s.pipe.sentInARow++
 	binary.LittleEndian.PutUint64(h.bytes[:], uint64(h.spliced))
 }
 
@@ -86,7 +94,7 @@ func (s *stream) recvHeader() (complete bool, err error) {
 	if spliced > uint64(s.rx.size) {
 		return false, s.peer.wrapError(fmt.Errorf("it announced %d bytes, but at most %d were expected", spliced, s.rx.size))
 	}
-	h.spliced = int(spliced)
+	h.spliced, s.pipe.sentInARow = int(spliced), 0
 	return true, nil
 }
 

@@ -97,6 +97,33 @@ func needPipe(t testing.TB, l *Link) {
 	}
 }
 
+// A rank that only sends copies its shorter parts, until it receives a large one.
+func TestOneWaySenderCopies(t *testing.T) {
+	links, _ := newMesh(t, 2, Config{})
+	needPipe(t, links[0])
+	s := links[0].peers[1].lane(lowerLane)[0]
+	send := func(from, parts int) {
+		sent, got := make([]byte, minLargePart), make([]byte, minLargePart)
+		for range parts {
+			if err := transfer([]*Link{links[from], links[1-from]}, sent, got); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	expect := func(when string, ofShorter int) {
+		t.Helper()
+		if shorter, long := s.bytesToSplice(1<<20), s.bytesToSplice(4<<20); shorter != ofShorter || long != 4<<20 {
+			t.Errorf("%s: it splices %d bytes of 1 MiB, and %d of 4 MiB", when, shorter, long)
+		}
+	}
+	send(0, oneWayParts-1)
+	expect("after a few parts", 1<<20)
+	send(0, 2)
+	expect("after many", 0)
+	send(1, 1)
+	expect("after receiving", 1<<20)
+}
+
 // Over a network, at least a send buffer of copied bytes follows the spliced ones.
 func TestBytesToSplice(t *testing.T) {
 	links, _ := newMesh(t, 2, Config{})
@@ -240,15 +267,16 @@ func TestLoopbackStartsWithReno(t *testing.T) {
 	}
 }
 
-// transfer moves a span from rank 0 to rank 1 on one thread, with the calls of a rank that has a GPU.
+// transfer moves a span from the first link to the second on one thread, with the calls of a rank that has a GPU.
 func transfer(links []*Link, from, to []byte) error {
-	err := links[0].Send(1, from)
-	for received, sent := false, uint64(0); err == nil && (!received || sent < links[0].peers[1].spans); {
+	sender, receiver := links[0], links[1]
+	err := sender.Send(receiver.rank, from)
+	for received, sent := false, uint64(0); err == nil && (!received || sent < sender.peers[receiver.rank].spans); {
 		if !received {
-			received, err = links[1].TryRecv(0, to)
+			received, err = receiver.TryRecv(sender.rank, to)
 		}
-		if err = errors.Join(err, links[0].Poll()); err == nil {
-			sent, err = links[0].Sent(1)
+		if err = errors.Join(err, sender.Poll()); err == nil {
+			sent, err = sender.Sent(receiver.rank)
 		}
 	}
 	return err
@@ -301,6 +329,7 @@ func benchmarkSplice(b *testing.B, size int64, huge bool) {
 	var copied, spliced float64
 	for b.Loop() {
 		copied += cpuTime(copying)
+		splicing[0].pipe.sentInARow = 0 // as if it also received
 		spliced += cpuTime(splicing)
 	}
 	b.ReportMetric(spliced/float64(b.N), "spliced-cpu-ns/op")
