@@ -105,6 +105,9 @@ func (p *page) try(t *testing.T, line string) error {
 		}
 		return nil
 	}
+	if m := regexp.MustCompile(`^export .*COLL NCCL_DEBUG_FILE=(\w+)/`).FindStringSubmatch(line); m != nil { // as if the job had run
+		return os.CopyFS(filepath.Join(p.dir, m[1]), os.DirFS(filepath.Join(top, "docs", "examples", "job")))
+	}
 	if m := regexp.MustCompile(`> *([\w.]+)`).FindStringSubmatch(line); m != nil {
 		if text, err := os.ReadFile(filepath.Join(top, "docs", "examples", m[1])); err == nil {
 			if err := os.WriteFile(filepath.Join(p.dir, m[1]), text, 0o644); err != nil {

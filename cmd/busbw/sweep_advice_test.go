@@ -131,7 +131,7 @@ func TestSweepOfTheGuide(t *testing.T) {
 	}
 	path := filepath.Join(top, "docs", "guide", "tune.md")
 	guide := textOfFile(t, path)
-	args := regexp.MustCompile(`(?m)^busbw sweep (.*)`).FindStringSubmatch(guide)[1]
+	args := regexp.MustCompile(`(?m)^busbw sweep (.* --output sweep)$`).FindStringSubmatch(guide)[1]
 	asInstalled := func(text string) string {
 		dir, _ := os.Getwd()
 		return regexp.MustCompile(` *# This busbw lacks.*\n`).ReplaceAllString(strings.ReplaceAll(text, dir, "/shared"), "")
