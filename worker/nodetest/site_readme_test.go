@@ -85,7 +85,8 @@ func TestUntidySite(t *testing.T) {
 
 	nvml := s.nodes[2].dir + "/lib/fakenvml.conf"
 	s.asRoot(s.login, "echo 1.remap_pending=1 >>"+nvml)
-	first := s.accept(ports+" "+shortened("busbw accept --ssh ./hosts --profile ./own.yaml"), 3)
+	// Pairs on NCCL are compared with each other, and in 2 ms another test's load can make one look slow.
+	first := s.accept(ports+" "+shortened("busbw accept --ssh ./hosts --profile ./own.yaml")+" --time 20ms", 3)
 	first.expect(t, accept.Failed, "10.1.0.3")
 	first.expect(t, accept.Passed, "10.1.0.1", "10.1.0.2")
 
