@@ -68,8 +68,8 @@ func newUntidySite(t *testing.T, p *Platform) (s *site, hosts []string) {
 }
 
 // The README's commands work at an untidy site, and a fault leads through the printed commands to the certificate.
+// It runs alone, because its pairs on NCCL are compared with each other on a real clock.
 func TestUntidySite(t *testing.T) {
-	t.Parallel()
 	// Both GPUs share one NIC. Five NICs would be compared with each other, and the noise of the fakes would decide.
 	p := storageServer(eth200.Rate)
 	p.Slots = p.Slots[1:]
@@ -85,8 +85,7 @@ func TestUntidySite(t *testing.T) {
 
 	nvml := s.nodes[2].dir + "/lib/fakenvml.conf"
 	s.asRoot(s.login, "echo 1.remap_pending=1 >>"+nvml)
-	// Pairs on NCCL are compared with each other, and in 2 ms another test's load can make one look slow.
-	first := s.accept(ports+" "+shortened("busbw accept --ssh ./hosts --profile ./own.yaml")+" --time 20ms", 3)
+	first := s.accept(ports+" "+shortened("busbw accept --ssh ./hosts --profile ./own.yaml")+" --time 20ms", 3) // 2 ms are too noisy
 	first.expect(t, accept.Failed, "10.1.0.3")
 	first.expect(t, accept.Passed, "10.1.0.1", "10.1.0.2")
 
