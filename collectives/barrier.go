@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"busbw/collectives/host"
+	"busbw/collectives/schedule"
 	"busbw/collectives/transport/tcp"
 )
 
@@ -179,6 +180,6 @@ func (r *Rank) repliesAfter(c *Case) bool {
 		return false
 	}
 	_, overTCP := r.wire.Link.(*tcp.Link)
-	sends := r.team.sameProcess(r.team.Me, c.Root) != (c.Op == Reduce || c.Op == Gather) // if both send, either may reply
+	sends := r.team.sameProcess(r.team.Me, c.Root) != (c.Op == schedule.Reduce || c.Op == schedule.Gather) // if both send, either may reply
 	return overTCP && !sends
 }

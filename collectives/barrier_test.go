@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/collectives/schedule/scheduletest"
+	"busbw/collectives/transport/tcp"
 )
 
 // No rank leaves a barrier before all have arrived, even with far more ranks than CPUs.
@@ -42,13 +44,13 @@ func TestOneProcessReplies(t *testing.T) {
 	const maxSharedSpan = 32 << 10 // package tcp switches connections above this size
 	sizes := []int{8, maxSharedSpan + 1, maxSharedSpan, 1 << 20, 8}
 	for root := range nodes {
-		s := scheduletest.MustNew(t, Broadcast, "direct", Params{Ranks: len(nodes), Root: root})
+		s := scheduletest.MustNew(t, schedule.Broadcast, "direct", schedule.Params{Ranks: len(nodes), Root: root})
 		var starts [3][5]time.Duration
 		runOverTCP(t, nodes, s, func(me int, r *Rank) error {
-			r.wire.Link.(*TCPLink).OwnProcessor(true)
+			r.wire.Link.(*tcp.Link).OwnProcessor(true)
 			r.KeepTime(func() time.Duration { return time.Since(began) }, false)
 			for i, size := range sizes {
-				p, err := r.Compile(Case{Op: Broadcast, Dtype: reduce.Uint8, Root: root, Count: int64(size), Schedule: s})
+				p, err := r.Compile(Case{Op: schedule.Broadcast, Dtype: reduce.Uint8, Root: root, Count: int64(size), Schedule: s})
 				if err != nil {
 					return err
 				}

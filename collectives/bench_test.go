@@ -10,12 +10,14 @@ import (
 
 	"busbw/collectives/host"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 )
 
 // memoryBench measures ranks of one process as the drivers in baselines do: each iteration is a barrier and one
 // timed operation, on the same buffers.
 type memoryBench struct {
-	op      Op
+	op      schedule.Op
 	algo    string
 	n       int
 	bytes   int64
@@ -25,17 +27,17 @@ type memoryBench struct {
 // run returns the sorted iteration times, each of the slowest rank.
 func (c memoryBench) run() ([]time.Duration, error) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(c.n + 2))
-	p := Params{Ranks: c.n}
+	p := schedule.Params{Ranks: c.n}
 	algo := c.algo
 	if algo == "auto" {
-		algo = Auto(c.op, p, c.bytes, true)
+		algo = schedule.Auto(c.op, p, c.bytes, true)
 	}
-	p.Pieces = Pieces(c.op, algo, p, c.bytes, 512<<10)
-	s, err := New(c.op, algo, p)
+	p.Pieces = schedule.Pieces(c.op, algo, p, c.bytes, 512<<10)
+	s, err := schedule.New(c.op, algo, p)
 	if err != nil {
 		return nil, err
 	}
-	abort := new(Abort)
+	abort := new(transport.Abort)
 	hub := NewHub(c.n, abort)
 	const maxIterations = 20000
 	times := make([][]time.Duration, c.n)
@@ -54,7 +56,7 @@ func (c memoryBench) run() ([]time.Duration, error) {
 				if err != nil {
 					return err
 				}
-				prog, err := r.Compile(Case{Op: c.op, Dtype: reduce.Float, Count: c.bytes / 4, InPlace: c.op == Broadcast, Schedule: s})
+				prog, err := r.Compile(Case{Op: c.op, Dtype: reduce.Float, Count: c.bytes / 4, InPlace: c.op == schedule.Broadcast, Schedule: s})
 				if err != nil {
 					return err
 				}
@@ -72,7 +74,7 @@ func (c memoryBench) run() ([]time.Duration, error) {
 					defer h.Free()
 					*a.p = h.Span(0, a.n)
 				}
-				if c.op == Broadcast && me == 0 {
+				if c.op == schedule.Broadcast && me == 0 {
 					b.Out = b.In
 				}
 				for phase := range 2 {
@@ -85,7 +87,7 @@ func (c memoryBench) run() ([]time.Duration, error) {
 					start := time.Now()
 					for i := range n {
 						first := -1
-						if c.op == Broadcast {
+						if c.op == schedule.Broadcast {
 							first = 0
 						}
 						if err := r.BarrierFrom(first); err != nil {
@@ -98,7 +100,7 @@ func (c memoryBench) run() ([]time.Duration, error) {
 						times[me][i] = time.Since(start) - t0
 					}
 					each := time.Since(start).Seconds() / float64(n)
-					if c.op == AllReduce {
+					if c.op == schedule.AllReduce {
 						if wrong, at := reduce.Check(b.Out, reduce.Float, reduce.Sum, c.n, 0); wrong > 0 {
 							return fmt.Errorf("rank %d: %d elements wrong, first %d", me, wrong, at)
 						}
@@ -133,8 +135,8 @@ func (c memoryBench) run() ([]time.Duration, error) {
 
 // BenchmarkMemory reports the median time of an iteration.
 func BenchmarkMemory(b *testing.B) {
-	for _, op := range []Op{AllReduce, Broadcast} {
-		for _, algo := range append([]string{"auto"}, Algorithms(op)...) {
+	for _, op := range []schedule.Op{schedule.AllReduce, schedule.Broadcast} {
+		for _, algo := range append([]string{"auto"}, schedule.Algorithms(op)...) {
 			for _, n := range []int{2, 4} {
 				for _, bytes := range []int64{8, 64 << 10, 1 << 20, 64 << 20} {
 					b.Run(fmt.Sprintf("%s/%s/n=%d/%d", op, algo, n, bytes), func(b *testing.B) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 )
 
 // Compile compiles the case for this rank. Its time and memory are proportional to the steps of this rank and its
@@ -147,7 +148,7 @@ func (c *compiler) tracePeers() error {
 		}
 		accesses, _ := c.trace(q, c.me)
 		for _, t := range accesses {
-			if t.Kind == Send {
+			if t.Kind == schedule.Send {
 				p.sends = append(p.sends, t)
 				c.p.eagerOnly = c.p.eagerOnly && (p.local < 0 || t.slot >= 0)
 			} else {
@@ -164,7 +165,7 @@ func (c *compiler) build() error {
 	c.final = final
 	for i := range accesses {
 		t := &accesses[i]
-		if t.Kind == Send && c.localOf[t.Peer] >= 0 && t.slot < 0 {
+		if t.Kind == schedule.Send && c.localOf[t.Peer] >= 0 && t.slot < 0 {
 			c.p.eagerOnly = false
 		}
 		_, size := c.ownRef(t.Chunk, t.loc)
@@ -175,7 +176,7 @@ func (c *compiler) build() error {
 		var err error
 		c.markBatch(&accesses[i])
 		switch t := &accesses[i]; {
-		case t.Kind == Send:
+		case t.Kind == schedule.Send:
 			n, err = c.emitSends(accesses[i:], nil)
 		case c.localOf[t.Peer] < 0:
 			n = 1
@@ -205,14 +206,14 @@ func (c *compiler) emit(in instr) {
 }
 
 // ref returns the location and size of a chunk in buffer w of a local rank.
-func (c *compiler) ref(rank int, local int32, chunk int32, w Where) (bufferRef, int64) {
+func (c *compiler) ref(rank int, local int32, chunk int32, w schedule.Where) (bufferRef, int64) {
 	in, out := c.c.place(rank, int(chunk))
 	size := int64(c.c.Dtype.Size())
 	span := out
 	switch {
-	case w == In:
+	case w == schedule.In:
 		span = in
-	case w == Work && out.Where != Work: // a result that pickScratch redirected
+	case w == schedule.Work && out.Where != schedule.Work: // a result that pickScratch redirected
 		off, _ := c.c.Schedule.Shape().Span(c.c.Op, int(chunk), c.c.Count, c.c.Dtype.Size())
 		span.Off = int(off)
 	}
@@ -224,7 +225,7 @@ func (c *compiler) ref(rank int, local int32, chunk int32, w Where) (bufferRef, 
 	return s, n
 }
 
-func (c *compiler) ownRef(chunk int32, w Where) (bufferRef, int64) {
+func (c *compiler) ownRef(chunk int32, w schedule.Where) (bufferRef, int64) {
 	return c.ref(c.me, c.local, chunk, w)
 }
 
@@ -264,7 +265,7 @@ func (c *compiler) waitForReaders(chunk int32, set uint8) {
 // aliased reports whether the chunk's input and result are the same memory.
 func (c *compiler) aliased(chunk int32) bool {
 	in, out := c.c.place(c.me, int(chunk))
-	return c.c.InPlace && in.Where == In && out.Where == Out
+	return c.c.InPlace && in.Where == schedule.In && out.Where == schedule.Out
 }
 
 // emitTask emits one pass over memory. t is the access that it performs, or nil for a plain copy.
@@ -282,7 +283,7 @@ func (c *compiler) emitTask(t *access, src, dst []bufferRef, size int64, steps i
 	p.tasks = append(p.tasks, k)
 	if t != nil {
 		c.writer[t.Chunk] = len(p.code)
-		if t.Kind == Combine {
+		if t.Kind == schedule.Combine {
 			c.combiner[t.Chunk], c.partial[t.Chunk] = len(p.code), false
 		}
 	}
@@ -306,7 +307,7 @@ func (c *compiler) emitLinkRecv(t *access) {
 	to, size := c.ownRef(t.Chunk, t.loc)
 	in := instr{code: opLinkRecv, publish: true, peer: t.Peer, chunk: t.Chunk, at: to, size: size, steps: int32(t.index + 1)}
 	c.writer[t.Chunk] = len(c.p.code)
-	if t.Kind == Combine {
+	if t.Kind == schedule.Combine {
 		in.code = opLinkReduce
 		in.a, _ = c.ownRef(t.Chunk, t.from)
 		c.combiner[t.Chunk], c.partial[t.Chunk] = len(c.p.code), false
@@ -318,10 +319,10 @@ func (c *compiler) emitLinkRecv(t *access) {
 func (c *compiler) emitEpilogue() {
 	steps := int32(c.c.Schedule.Len(c.me))
 	for chunk := range c.final {
-		if _, out := c.c.place(c.me, chunk); c.final[chunk].loc == Work && out.Where == Out && out.Len > 0 {
-			c.waitForReaders(int32(chunk), bufferBits(Out, c.aliased(int32(chunk))))
-			from, size := c.ownRef(int32(chunk), Work)
-			to, _ := c.ownRef(int32(chunk), Out)
+		if _, out := c.c.place(c.me, chunk); c.final[chunk].loc == schedule.Work && out.Where == schedule.Out && out.Len > 0 {
+			c.waitForReaders(int32(chunk), bufferBits(schedule.Out, c.aliased(int32(chunk))))
+			from, size := c.ownRef(int32(chunk), schedule.Work)
+			to, _ := c.ownRef(int32(chunk), schedule.Out)
 			c.emitTask(nil, []bufferRef{from}, []bufferRef{to}, size, steps)
 		}
 	}
@@ -388,11 +389,12 @@ func (c *compiler) emitLocalCopies() {
 	}
 	for chunk := range c.final {
 		in, out := c.c.place(c.me, chunk)
-		if in.Where != In || out.Where != Out || out.Len == 0 || c.final[chunk].written > 0 || c.copied[chunk] || c.aliased(int32(chunk)) {
+		inBoth := in.Where == schedule.In && out.Where == schedule.Out && out.Len != 0
+		if !inBoth || c.final[chunk].written > 0 || c.copied[chunk] || c.aliased(int32(chunk)) {
 			continue
 		}
-		f, n := c.ownRef(int32(chunk), In)
-		t, _ := c.ownRef(int32(chunk), Out)
+		f, n := c.ownRef(int32(chunk), schedule.In)
+		t, _ := c.ownRef(int32(chunk), schedule.Out)
 		if size == 0 || f.off != from.off+size || t.off != to.off+size {
 			flush()
 			from, to = f, t

@@ -19,7 +19,7 @@ func (c *compiler) markBatch(t *access) {
 		return
 	case isRing && (s.Rails > 1 || len(c.awaited) == s.Ranks): // a single ring between nodes is bound by its NIC
 		batch = batched.Batch(t.index)
-	case s.Rails > 1 && c.c.Op == Reduce && c.me == c.c.Root: // it collects each rail's piece, and no rank waits for it
+	case s.Rails > 1 && c.c.Op == schedule.Reduce && c.me == c.c.Root: // it collects each rail's piece, and no rank waits for it
 		batch = int(t.Chunk) % s.Pieces
 	default:
 		return

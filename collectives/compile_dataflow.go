@@ -1,23 +1,25 @@
 package collectives
 
+import "busbw/collectives/schedule"
+
 // access describes what one step does to its rank's memory. It follows from the schedule alone, so every rank can
 // compute it for its peers, and nothing is exchanged at run time.
 type access struct {
-	Step
-	index      int   // of the step in its rank's schedule
-	loc        Where // Send: the buffer read; Recv, Combine: the buffer written
-	from       Where // Combine: the buffer of the rank's own operand
-	ready      int32 // Send: the steps that must be done before the chunk may be read
-	slot       int32 // Send to a local rank: its eager slot, or -1
-	push       bool  // Send: the sender writes into the receiver's buffer (see pushes)
-	pushable   bool  // Recv: no earlier step conflicts with a push at the start of the run
-	lastReader int32 // Recv: the last earlier send to the peer that reads the destination, or -1
-	reread     bool  // Recv: a later step reads the chunk
+	schedule.Step
+	index      int            // of the step in its rank's schedule
+	loc        schedule.Where // Send: the buffer read; Recv, Combine: the buffer written
+	from       schedule.Where // Combine: the buffer of the rank's own operand
+	ready      int32          // Send: the steps that must be done before the chunk may be read
+	slot       int32          // Send to a local rank: its eager slot, or -1
+	push       bool           // Send: the sender writes into the receiver's buffer (see pushes)
+	pushable   bool           // Recv: no earlier step conflicts with a push at the start of the run
+	lastReader int32          // Recv: the last earlier send to the peer that reads the destination, or -1
+	reread     bool           // Recv: a later step reads the chunk
 }
 
 // chunkState is the state of one rank's copy of a chunk during the analysis.
 type chunkState struct {
-	loc        Where
+	loc        schedule.Where
 	pending    uint8 // bit w is set if a send may still be reading the chunk in buffer w
 	busy       bool  // an earlier step conflicts with a push
 	written    int32 // steps done after the last write; 0 if never written
@@ -42,7 +44,7 @@ func (t *dataflow) countEagerSlots(rank int) int {
 	for i := range t.c.Schedule.Len(rank) {
 		s := t.c.Schedule.Step(rank, i)
 		switch {
-		case s.Kind != Send:
+		case s.Kind != schedule.Send:
 			sent[s.Chunk] = false
 		case !sent[s.Chunk] && t.team.sameProcess(rank, int(s.Peer)):
 			sent[s.Chunk] = true
@@ -59,7 +61,7 @@ func (t *dataflow) trace(rank, peer int) (accesses []access, final []chunkState)
 	slots := int32(0)
 	state := make([]chunkState, t.c.Schedule.Shape().Chunks())
 	for i := range state {
-		state[i] = chunkState{loc: In, slot: -1, recv: -1, reader: -1, lastReader: -1}
+		state[i] = chunkState{loc: schedule.In, slot: -1, recv: -1, reader: -1, lastReader: -1}
 	}
 	sends := make([]int32, len(t.team.Global)) // so far, by peer
 	for i := range t.c.Schedule.Len(rank) {
@@ -69,10 +71,10 @@ func (t *dataflow) trace(rank, peer int) (accesses []access, final []chunkState)
 		if out.Len == 0 {
 			continue // empty chunks are not sent
 		}
-		alias := t.c.InPlace && in.Where == In && out.Where == Out
+		alias := t.c.InPlace && in.Where == schedule.In && out.Where == schedule.Out
 		x := access{Step: s, index: i, slot: -1, lastReader: -1}
 		mine := peer < 0 || int(s.Peer) == peer
-		if s.Kind == Send {
+		if s.Kind == schedule.Send {
 			x.loc, x.ready = st.loc, st.written
 			if st.recv >= 0 {
 				accesses[st.recv].reread = true
@@ -101,7 +103,7 @@ func (t *dataflow) trace(rank, peer int) (accesses []access, final []chunkState)
 			continue
 		}
 		x.loc = out.Where
-		if s.Kind == Combine {
+		if s.Kind == schedule.Combine {
 			x.from = st.loc
 			x.loc = pickScratch(st.pending, st.loc, out.Where, alias)
 		}
@@ -110,7 +112,7 @@ func (t *dataflow) trace(rank, peer int) (accesses []access, final []chunkState)
 		st.loc, st.slot, st.busy, st.written, st.recv = x.loc, -1, true, int32(i+1), -1
 		st.pending &^= bufferBits(x.loc, alias)
 		if mine {
-			if s.Kind == Recv {
+			if s.Kind == schedule.Recv {
 				st.recv = int32(len(accesses))
 			}
 			accesses = append(accesses, x)
@@ -121,9 +123,9 @@ func (t *dataflow) trace(rank, peer int) (accesses []access, final []chunkState)
 
 // bufferBits returns the set of buffers that a write to w changes. If the chunk is aliased, In and Out are the same
 // memory.
-func bufferBits(w Where, alias bool) uint8 {
-	if alias && (w == In || w == Out) {
-		return 1<<In | 1<<Out
+func bufferBits(w schedule.Where, alias bool) uint8 {
+	if alias && (w == schedule.In || w == schedule.Out) {
+		return 1<<schedule.In | 1<<schedule.Out
 	}
 	return 1 << w
 }
@@ -131,12 +133,12 @@ func bufferBits(w Where, alias bool) uint8 {
 // pickScratch returns the buffer that a Combine writes. Two ranks that exchange the chunk they are about to combine
 // would deadlock, each waiting for the other to read it. So if a send of the chunk is pending, the result goes to
 // Work instead.
-func pickScratch(pending uint8, from, home Where, alias bool) Where {
+func pickScratch(pending uint8, from, home schedule.Where, alias bool) schedule.Where {
 	switch {
-	case home != Out || pending&bufferBits(Out, alias) == 0:
+	case home != schedule.Out || pending&bufferBits(schedule.Out, alias) == 0:
 		return home
-	case pending&bufferBits(Work, alias) == 0 || from == Out:
-		return Work
+	case pending&bufferBits(schedule.Work, alias) == 0 || from == schedule.Out:
+		return schedule.Work
 	}
 	return home
 }

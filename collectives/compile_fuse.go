@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+
+	"busbw/collectives/schedule"
 )
 
 // pushes reports whether the local send at step i writes into the receiver's buffer, instead of the receiver
@@ -13,23 +15,23 @@ func (t *dataflow) pushes(rank, i int) bool {
 	s := t.c.Schedule.Step(rank, i)
 	if i > 0 {
 		prev := t.c.Schedule.Step(rank, i-1)
-		if prev.Chunk == s.Chunk && (prev.Kind == Send || prev.Kind == Combine && t.team.sameProcess(rank, int(prev.Peer))) {
+		if prev.Chunk == s.Chunk && (prev.Kind == schedule.Send || prev.Kind == schedule.Combine && t.team.sameProcess(rank, int(prev.Peer))) {
 			return true
 		}
 	}
 	if i+1 < t.c.Schedule.Len(rank) {
 		next := t.c.Schedule.Step(rank, i+1)
-		return next.Chunk == s.Chunk && next.Kind == Send
+		return next.Chunk == s.Chunk && next.Kind == schedule.Send
 	}
 	return false
 }
 
 // runLength returns the number of leading accesses that are consecutive steps of the given kind on one chunk.
 // Receives count only if they are local.
-func (c *compiler) runLength(ts []access, kind Kind) int {
+func (c *compiler) runLength(ts []access, kind schedule.Kind) int {
 	n := 1
 	for n < len(ts) && ts[n].Kind == kind && ts[n].Chunk == ts[0].Chunk && ts[n].index == ts[n-1].index+1 &&
-		(kind == Send || c.localOf[ts[n].Peer] >= 0) {
+		(kind == schedule.Send || c.localOf[ts[n].Peer] >= 0) {
 		n++
 	}
 	return n
@@ -39,15 +41,15 @@ func (c *compiler) runLength(ts []access, kind Kind) int {
 // sends of the result into the same task, and returns the number of accesses consumed.
 func (c *compiler) emitLocalRecvs(ts []access) (int, error) {
 	n := 1
-	if ts[0].Kind == Combine {
-		n = c.runLength(ts, Combine)
+	if ts[0].Kind == schedule.Combine {
+		n = c.runLength(ts, schedule.Combine)
 	}
 	t := &ts[n-1]
 	set := bufferBits(t.loc, c.aliased(t.Chunk))
 	to, size := c.ownRef(t.Chunk, t.loc)
 	var src []bufferRef
 	var rank []int // rank of each source
-	if t.Kind == Combine {
+	if t.Kind == schedule.Combine {
 		own, _ := c.ownRef(t.Chunk, ts[0].from)
 		src, rank = append(src, own), append(rank, c.me)
 	}
@@ -62,7 +64,7 @@ func (c *compiler) emitLocalRecvs(ts []access) (int, error) {
 		case s.slot >= 0:
 			c.emit(instr{code: opAwaitEager, local: q.local, peer: int32(q.rank), chunk: t.Chunk, slot: s.slot, steps: c.stepsDone()})
 			src = append(src, bufferRef{off: int64(s.slot), local: q.local, where: inEagerSlot})
-		case t.Kind == Recv && s.push && c.isPushed(q, s, t):
+		case t.Kind == schedule.Recv && s.push && c.isPushed(q, s, t):
 			c.awaitPush(q, s, t)
 			return 1, nil
 		default:
@@ -75,8 +77,8 @@ func (c *compiler) emitLocalRecvs(ts []access) (int, error) {
 	c.waitForReaders(t.Chunk, set)
 	sortByRank(src, rank)
 	dst := []bufferRef{to}
-	sentNext := n < len(ts) && ts[n].Kind == Send && ts[n].Chunk == t.Chunk && ts[n].index == t.index+1
-	if !sentNext || t.Kind == Recv && !c.onDevice { // a GPU's links carry both directions at once only within one task
+	sentNext := n < len(ts) && ts[n].Kind == schedule.Send && ts[n].Chunk == t.Chunk && ts[n].index == t.index+1
+	if !sentNext || t.Kind == schedule.Recv && !c.onDevice { // a GPU's links carry both directions at once only within one task
 		c.emitTask(t, src, dst, size, int32(t.index+1))
 		return n, nil
 	}
@@ -89,7 +91,7 @@ func (c *compiler) emitLocalRecvs(ts []access) (int, error) {
 // A long pipeline awaits its first piece in place. That aligns the GPUs, whose reads and writes else compete for links.
 func (c *compiler) awaitPush(q *peerAccesses, s, t *access) {
 	c.writer[t.Chunk] = -1
-	isResult := t.loc == Out && !t.reread && c.final[t.Chunk].written == int32(t.index+1)
+	isResult := t.loc == schedule.Out && !t.reread && c.final[t.Chunk].written == int32(t.index+1)
 	pieces := int32(c.c.Schedule.Shape().Pieces)
 	if aligns := pieces > 4 && t.Chunk%pieces == 0; c.onDevice && isResult && !aligns {
 		c.pushedBy[q.local] = int32(s.index + 1)
@@ -119,7 +121,7 @@ type fusedPass struct {
 // one task, fused with the preceding combination if there is one. The others are posted to the link or an eager
 // slot, or left for the receiver to read.
 func (c *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
-	n := c.runLength(ts, Send)
+	n := c.runLength(ts, schedule.Send)
 	steps := int32(ts[n-1].index + 1)
 	chunk := ts[0].Chunk
 	if before == nil {
@@ -143,7 +145,7 @@ func (c *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
 			to = &q.recvs[q.sent]
 			q.sent++
 		}
-		partial = partial || to.Kind == Combine
+		partial = partial || to.Kind == schedule.Combine
 		at, size := c.ownRef(chunk, t.loc)
 		send := pendingSend{q: q, bits: bufferBits(t.loc, c.aliased(chunk)), want: int32(to.index + 1)}
 		switch {
@@ -167,7 +169,7 @@ func (c *compiler) emitSends(ts []access, before *fusedPass) (int, error) {
 				c.eagerSent[t.slot] = true
 			}
 			c.addEagerReader(q.local)
-		case t.push && to.Kind == Recv && to.pushable && to.lastReader < int32(q.recvd):
+		case t.push && to.Kind == schedule.Recv && to.pushable && to.lastReader < int32(q.recvd):
 			ref, _ := c.ref(q.rank, q.local, chunk, to.loc)
 			before.dst = append(before.dst, ref)
 			pushed = append(pushed, q)
@@ -221,9 +223,9 @@ func (c *compiler) addEagerReader(local int32) {
 // fuseLocalCopy makes a task that pushes this rank's input also write this rank's own result.
 func (c *compiler) fuseLocalCopy(chunk int32, p *fusedPass) {
 	in, out := c.c.place(c.me, int(chunk))
-	if c.final[chunk].written == 0 && in.Where == In && out.Where == Out && !c.aliased(chunk) && !c.copied[chunk] {
+	if c.final[chunk].written == 0 && in.Where == schedule.In && out.Where == schedule.Out && !c.aliased(chunk) && !c.copied[chunk] {
 		c.copied[chunk] = true
-		own, _ := c.ownRef(chunk, Out)
+		own, _ := c.ownRef(chunk, schedule.Out)
 		p.dst = append(p.dst, own)
 	}
 }

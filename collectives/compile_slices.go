@@ -13,7 +13,7 @@ import (
 // slicesBroadcast reports whether the case is such a broadcast, and large enough to slice.
 func (r *Rank) slicesBroadcast(c *Case) bool {
 	n := len(r.team.Global)
-	return c.Op == Broadcast && n > 1 && len(r.shared.ranks) == n && r.dev == nil && !r.hub.oversubscribed && !r.hub.Beside &&
+	return c.Op == schedule.Broadcast && n > 1 && len(r.shared.ranks) == n && r.dev == nil && !r.hub.oversubscribed && !r.hub.Beside &&
 		c.Schedule.Shape().Chunks() == 1 && c.Schedule.Len(c.Root) == n-1 &&
 		c.Count*int64(c.Dtype.Size()) >= int64(n)*r.hub.sizes.slice
 }
@@ -21,14 +21,14 @@ func (r *Rank) slicesBroadcast(c *Case) bool {
 // emitSlicedBroadcast waits for all ranks, copies this rank's slice to all of them, and waits for the other slices.
 func (c *compiler) emitSlicedBroadcast() {
 	root, n := c.c.Root, int64(c.p.ranks)
-	from, total := c.ref(root, c.localOf[root], 0, In)
+	from, total := c.ref(root, c.localOf[root], 0, schedule.In)
 	slice := roundUp((total+n-1)/n, host.CacheLineBytes)
 	lo := min(int64(c.me)*slice, total)
 	size := min(slice, total-lo)
 	from.off += lo
 	var dst []bufferRef
 	for q, local := range c.localOf {
-		if to, _ := c.ref(q, local, 0, Out); q != root || !c.c.InPlace {
+		if to, _ := c.ref(q, local, 0, schedule.Out); q != root || !c.c.InPlace {
 			to.off += lo
 			dst = append(dst, to)
 		}
@@ -47,7 +47,7 @@ const minDeviceSplit = 128 << 10
 // Unsliced, it would move (n-1)S over the root's links and nothing over the others.
 func (r *Rank) slicesOnDevices(c *Case) bool {
 	n := len(r.team.Global)
-	return r.dev != nil && (c.Op == Broadcast || c.Op == Reduce) && n > 2 && len(r.shared.ranks) == n &&
+	return r.dev != nil && (c.Op == schedule.Broadcast || c.Op == schedule.Reduce) && n > 2 && len(r.shared.ranks) == n &&
 		c.Schedule.Len(c.Root) == (n-1)*c.Schedule.Shape().Chunks() &&
 		c.Count*int64(c.Dtype.Size()) >= minDeviceSplit
 }
@@ -58,19 +58,19 @@ func (r *Rank) slicesOnDevices(c *Case) bool {
 func (c *compiler) emitDeviceSlices() {
 	root := c.c.Root
 	total := c.c.Count * int64(c.c.Dtype.Size())
-	if c.me == root || c.c.Op == Reduce {
-		c.p.need[In] = total
+	if c.me == root || c.c.Op == schedule.Reduce {
+		c.p.need[schedule.In] = total
 	}
-	if c.me == root || c.c.Op == Broadcast {
-		c.p.need[Out] = total
+	if c.me == root || c.c.Op == schedule.Broadcast {
+		c.p.need[schedule.Out] = total
 	}
 	c.p.eagerOnly = false
 	switch {
 	case c.me != root:
 		c.awaitOthers(0)
 		c.emitDeviceSlice(total)
-	case c.c.Op == Broadcast && !c.c.InPlace:
-		c.emitTask(nil, []bufferRef{{local: c.local, where: In}}, []bufferRef{{local: c.local, where: Out}}, total, 1)
+	case c.c.Op == schedule.Broadcast && !c.c.InPlace:
+		c.emitTask(nil, []bufferRef{{local: c.local, where: schedule.In}}, []bufferRef{{local: c.local, where: schedule.Out}}, total, 1)
 	}
 	for q, local := range c.localOf {
 		if q != c.me && q != root {
@@ -84,18 +84,18 @@ func (c *compiler) emitDeviceSlice(total int64) {
 	root, others := c.c.Root, int64(c.p.ranks-1)
 	slice := roundUp((total+others-1)/others, host.CacheLineBytes)
 	off := min(int64(schedule.Mod(c.me-root-1, c.p.ranks))*slice, total)
-	src := []bufferRef{{off: off, local: c.localOf[root], where: In}} // first, because in place it is also the destination
+	src := []bufferRef{{off: off, local: c.localOf[root], where: schedule.In}} // first, because in place it is also the destination
 	var dst []bufferRef
 	for q, local := range c.localOf {
 		switch {
-		case c.c.Op == Broadcast && q != root, c.c.Op == Reduce && q == root:
-			dst = append(dst, bufferRef{off: off, local: local, where: Out})
-		case c.c.Op == Reduce:
-			src = append(src, bufferRef{off: off, local: local, where: In})
+		case c.c.Op == schedule.Broadcast && q != root, c.c.Op == schedule.Reduce && q == root:
+			dst = append(dst, bufferRef{off: off, local: local, where: schedule.Out})
+		case c.c.Op == schedule.Reduce:
+			src = append(src, bufferRef{off: off, local: local, where: schedule.In})
 		}
 	}
 	c.emitTask(nil, src, dst, min(slice, total-off), 1)
-	c.p.tasks[0].finish = c.c.Op == Reduce && c.c.Redop == reduce.Avg
+	c.p.tasks[0].finish = c.c.Op == schedule.Reduce && c.c.Redop == reduce.Avg
 }
 
 // awaitOthers emits waits until all other ranks have done want steps.

@@ -11,8 +11,6 @@
 //   - ncclenv: the table of NCCL's environment variables.
 //   - linktest: the conformance suite for links and devices.
 //
-// This package re-exports the main names of schedule, sim, transport, tcp and host.
-//
 // Terms used here: a local rank is a team member in this process. A task is one pass over memory that copies or
 // combines chunks. An eager message is a small chunk that is copied into a slot of the sender's control block, so
 // that the sender need not wait for the receiver.

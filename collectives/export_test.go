@@ -1,8 +1,10 @@
 package collectives
 
+import "busbw/collectives/transport"
+
 // NewHubWithOwnCPUs returns a hub that assumes a CPU for each rank.
 func NewHubWithOwnCPUs(ranks int) *Hub {
-	h := NewHub(ranks, new(Abort))
+	h := NewHub(ranks, new(transport.Abort))
 	h.oversubscribed = false
 	return h
 }

@@ -9,6 +9,7 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/linktest"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 )
 
 // runWithOwnCPUs runs f on n ranks that assume they have a CPU each.
@@ -43,9 +44,9 @@ func TestFastPathMixesWithInterpreter(t *testing.T) {
 	}
 	for _, n := range ranks {
 		runWithOwnCPUs(t, n, func(r *collectives.Rank, me int) error {
-			for _, op := range collectives.Ops() {
-				for _, algo := range collectives.Algorithms(op) {
-					s, err := collectives.New(op, algo, collectives.Params{Ranks: n, Root: 1})
+			for _, op := range schedule.Ops() {
+				for _, algo := range schedule.Algorithms(op) {
+					s, err := schedule.New(op, algo, schedule.Params{Ranks: n, Root: 1})
 					if err != nil {
 						return err
 					}
@@ -67,10 +68,10 @@ func TestFastPathMixesWithInterpreter(t *testing.T) {
 func TestAutoUsesFastPath(t *testing.T) {
 	for _, n := range []int{2, 8} {
 		runWithOwnCPUs(t, n, func(r *collectives.Rank, _ int) (errs error) {
-			for _, op := range []collectives.Op{collectives.AllReduce, collectives.Broadcast} {
+			for _, op := range []schedule.Op{schedule.AllReduce, schedule.Broadcast} {
 				for _, size := range []int64{8, 64 << 10, 1 << 20} {
-					params := collectives.Params{Ranks: n}
-					s, err := collectives.New(op, collectives.Auto(op, params, size, true), params)
+					params := schedule.Params{Ranks: n}
+					s, err := schedule.New(op, schedule.Auto(op, params, size, true), params)
 					if err != nil {
 						return err
 					}

@@ -7,12 +7,16 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 )
 
 // runRanks runs f on n ranks of one process, each on its own goroutine.
-func runRanks(t testing.TB, n int, f func(r *Rank) error) *Abort {
+func runRanks(t testing.TB, n int, f func(r *Rank) error) *transport.Abort {
 	t.Helper()
-	abort := new(Abort)
+	abort := new(transport.Abort)
 	hub := NewHub(n, abort)
 	var wg sync.WaitGroup
 	for me := range n {
@@ -43,11 +47,11 @@ func ranksTo(n int) []int {
 	return g
 }
 
-func mustCompile(t testing.TB, r *Rank, c Case, algo string, p Params) *Program {
+func mustCompile(t testing.TB, r *Rank, c Case, algo string, p schedule.Params) *Program {
 	t.Helper()
 	p.Ranks = len(r.team.Global)
 	var err error
-	if c.Schedule, err = New(c.Op, algo, p); err != nil {
+	if c.Schedule, err = schedule.New(c.Op, algo, p); err != nil {
 		t.Fatal(err)
 	}
 	prog, err := r.Compile(c)
@@ -58,16 +62,16 @@ func mustCompile(t testing.TB, r *Rank, c Case, algo string, p Params) *Program 
 }
 
 // runOverTCP runs f on every rank of several simulated processes, connected over TCP as s requires.
-func runOverTCP(t *testing.T, nodes []int, s Schedule, f func(r int, k *Rank) error) {
+func runOverTCP(t *testing.T, nodes []int, s schedule.Schedule, f func(r int, k *Rank) error) {
 	t.Helper()
-	var abort Abort
+	var abort transport.Abort
 	ranks := map[int][]int{}
 	for r, n := range nodes {
 		ranks[n] = append(ranks[n], r)
 	}
-	listeners, hubs := map[int]*TCPListener{}, map[int]*Hub{}
+	listeners, hubs := map[int]*tcp.Listener{}, map[int]*Hub{}
 	for n, of := range ranks {
-		l, err := ListenTCP(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{1}, of, TCPConfig{})
+		l, err := tcp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{1}, of, tcp.Config{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -79,11 +83,11 @@ func runOverTCP(t *testing.T, nodes []int, s Schedule, f func(r int, k *Rank) er
 	for r, n := range nodes {
 		all.Go(func() {
 			team := Team{Global: ranksTo(len(nodes)), Node: nodes, Me: r}
-			var peers []TCPPeer
+			var peers []tcp.Peer
 			for _, p := range team.Peers(s) {
-				peers = append(peers, TCPPeer{Rank: p, Addr: listeners[nodes[p]].Addr()})
+				peers = append(peers, tcp.Peer{Rank: p, Addr: listeners[nodes[p]].Addr()})
 			}
-			link, err := ConnectTCP(t.Context(), listeners[n], r, peers, &abort)
+			link, err := tcp.Connect(t.Context(), listeners[n], r, peers, &abort)
 			if err != nil {
 				abort.Set(err)
 				return

@@ -8,6 +8,8 @@ import (
 	"unsafe"
 
 	"busbw/collectives/host"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 )
 
 // A rank's progress is one word: run<<32 | completed steps. run counts the team's programs and barriers, so it is
@@ -24,7 +26,7 @@ type controlBlock struct {
 	progress releaseUint64 // written by the rank
 	// base holds the rank's buffers, indexed by Where. They are valid from when progress enters a run until it
 	// reaches allStepsDone.
-	base [Work + 1]unsafe.Pointer
+	base [schedule.Work + 1]unsafe.Pointer
 	// arrivals are the rank's arrivals at the last two calls of StartTogether.
 	arrivals [2]barrierArrival
 	_        [96]byte
@@ -59,7 +61,7 @@ const minControlBlocks = 4
 // Hub is the shared memory through which the ranks of one process communicate. It must be created before any of
 // them runs.
 type Hub struct {
-	Abort *Abort
+	Abort *transport.Abort
 	// Beside means that ranks of other processes compete for the same CPUs. It must be set before any rank runs.
 	Beside         bool
 	spins          int  // polls before a waiting rank first yields
@@ -82,7 +84,7 @@ type teamState struct {
 
 // NewHub returns a hub for the given number of ranks. Each rank's goroutine should be locked to a thread, and
 // GOMAXPROCS should be ranks + 2. If it is below ranks, waiting ranks yield through the Go scheduler.
-func NewHub(ranks int, abort *Abort) *Hub {
+func NewHub(ranks int, abort *transport.Abort) *Hub {
 	h := &Hub{Abort: abort, teams: map[string]*teamState{}, sizes: thresholdsFor(host.DefaultL1Bytes)}
 	h.useGosched = runtime.GOMAXPROCS(0) < ranks
 	// With a core per rank, spinning is cheaper than a system call. With fewer cores, the awaited rank cannot run

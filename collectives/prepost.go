@@ -1,5 +1,7 @@
 package collectives
 
+import "busbw/collectives/schedule"
+
 // prepostedRecv is a receive into memory that no earlier instruction accesses, so its data may arrive as soon as
 // the run starts.
 type prepostedRecv struct {
@@ -49,16 +51,16 @@ func (p *Program) findPreposted() []prepostedRecv {
 
 // extent is a byte range of one buffer.
 type extent struct {
-	where    Where
+	where    schedule.Where
 	from, to int64
 	all      bool // covers the whole buffer
 }
 
 func (p *Program) extent(s bufferRef, n int64) extent {
 	e := extent{where: s.where, from: s.off, to: s.off + n}
-	if p.c.InPlace && s.where == In { // In aliases Out, at an offset that depends on the operation
-		e.where = Out
-		e.all = p.c.Op.Blocked() && p.c.Op != AllToAll
+	if p.c.InPlace && s.where == schedule.In { // In aliases Out, at an offset that depends on the operation
+		e.where = schedule.Out
+		e.all = p.c.Op.Blocked() && p.c.Op != schedule.AllToAll
 	}
 	return e
 }

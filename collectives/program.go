@@ -13,18 +13,18 @@ import (
 // Case is one collective to run: an operation, a size and a schedule. All members of a team must compile equal
 // cases.
 type Case struct {
-	Op    Op
+	Op    schedule.Op
 	Dtype reduce.Dtype
 	Redop reduce.Op
 	Root  int
 	// Count is the size S in elements. See schedule.Where for the buffer sizes.
 	Count    int64
 	InPlace  bool
-	Schedule Schedule
+	Schedule schedule.Schedule
 }
 
 // place returns where a rank stores a chunk. See schedule.Place.
-func (c *Case) place(rank, chunk int) (in, out Span) {
+func (c *Case) place(rank, chunk int) (in, out schedule.Span) {
 	return schedule.Place(c.Op, c.Schedule.Shape(), rank, c.Root, chunk, c.Count, c.Dtype.Size())
 }
 
@@ -89,10 +89,10 @@ const (
 type bufferRef struct {
 	off   int64
 	local int32
-	where Where
+	where schedule.Where
 }
 
-const inEagerSlot = Work + 1
+const inEagerSlot = schedule.Work + 1
 
 // task is one pass over memory that reads every source once and writes every destination once. Ranks that wait for
 // its owner may execute some of its blocks.
@@ -136,8 +136,8 @@ type Program struct {
 	code         []instr
 	tasks        []task
 	refs         []bufferRef
-	need         [Work + 1]int64 // required bytes of each buffer
-	eagerReaders []int32         // local ranks that read this rank's eager slots
+	need         [schedule.Work + 1]int64 // required bytes of each buffer
+	eagerReaders []int32                  // local ranks that read this rank's eager slots
 	sendsEager   bool
 	fast         *fastPath // nil if the program needs the interpreter
 	eagerOnly    bool      // other ranks read only this rank's eager slots, not its steps or buffers
@@ -150,7 +150,9 @@ type Program struct {
 }
 
 // Needs returns the required sizes of In, Out and Work in bytes.
-func (p *Program) Needs() (in, out, work int64) { return p.need[In], p.need[Out], p.need[Work] }
+func (p *Program) Needs() (in, out, work int64) {
+	return p.need[schedule.In], p.need[schedule.Out], p.need[schedule.Work]
+}
 
 // StayCached declares, before a run, whether all buffers that this process cycles through fit into the caches. If
 // so, results use ordinary stores. Otherwise results that are not read soon use non-temporal stores, which avoids
@@ -229,5 +231,6 @@ func (p *Program) formatInstr(in *instr) string {
 }
 
 func (s bufferRef) String() string {
-	return fmt.Sprintf("%d.%s+%d", s.local, [...]string{In: "in", Out: "out", Work: "work", inEagerSlot: "eager"}[s.where], s.off)
+	names := [...]string{schedule.In: "in", schedule.Out: "out", schedule.Work: "work", inEagerSlot: "eager"}
+	return fmt.Sprintf("%d.%s+%d", s.local, names[s.where], s.off)
 }

@@ -7,18 +7,20 @@ import (
 	"unsafe"
 
 	"busbw/collectives/host"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 )
 
 // Wire is a Link plus the count of spans sent on it. All Ranks that use the same Link must share one Wire.
 type Wire struct {
-	Link
-	sent     []uint64 // by global rank
-	expecter Expecter // the link, if it implements Expecter
+	transport.Link
+	sent     []uint64           // by global rank
+	expecter transport.Expecter // the link, if it implements Expecter
 }
 
 // NewWire wraps one rank's link, in a job with the given number of global ranks.
-func NewWire(l Link, ranks int) *Wire {
-	e, _ := l.(Expecter)
+func NewWire(l transport.Link, ranks int) *Wire {
+	e, _ := l.(transport.Expecter)
 	return &Wire{Link: l, sent: make([]uint64, ranks), expecter: e}
 }
 
@@ -29,11 +31,11 @@ type Rank struct {
 	team       Team
 	hub        *Hub
 	shared     *teamState
-	abort      *Abort
+	abort      *transport.Abort
 	wire       *Wire
 	local      int32 // local rank: the index in shared.ranks
 	self       *controlBlock
-	base       [Work + 1]unsafe.Pointer // the buffers of this run
+	base       [schedule.Work + 1]unsafe.Pointer // the buffers of this run
 	run        uint64
 	seen       []uint64      // by local rank: the latest progress that this rank has read
 	spins      int           // polls before the first yield
@@ -53,7 +55,7 @@ type Rank struct {
 
 // NewRank returns member t.Me of a team. hub may be nil if no other member is in this process, and wire may be nil
 // if all are. Each member calls NewRank itself. A team may be created again later, if all members do so.
-func NewRank(t Team, hub *Hub, wire *Wire, abort *Abort) (*Rank, error) {
+func NewRank(t Team, hub *Hub, wire *Wire, abort *transport.Abort) (*Rank, error) {
 	if err := t.validate(); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"busbw/collectives/schedule"
 	"busbw/collectives/waits"
 )
 
@@ -44,7 +45,7 @@ const (
 // savedRecording is a recording of one program on one set of buffers. The first member holds it.
 type savedRecording struct {
 	p         *Program
-	base      [][Work + 1]unsafe.Pointer // by local rank
+	base      [][schedule.Work + 1]unsafe.Pointer // by local rank
 	recording Recording
 }
 
@@ -259,7 +260,7 @@ func (r *Rank) awaitRecorded() error {
 	return nil
 }
 
-func (r *Rank) bufferBases() (all [][Work + 1]unsafe.Pointer) {
+func (r *Rank) bufferBases() (all [][schedule.Work + 1]unsafe.Pointer) {
 	for i := range r.shared.ranks {
 		all = append(all, r.shared.ranks[i].base)
 	}

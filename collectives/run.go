@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"busbw/collectives/schedule"
 	"busbw/collectives/transport"
 )
 
@@ -20,9 +21,9 @@ func (r *Rank) Run(p *Program, b Buffers) error {
 	if !p.fits(&b) || p.overlaps(uintptr(in), uintptr(out)) {
 		err = p.bufferError(&b)
 	} else {
-		r.base[In], r.base[Out], r.base[Work] = in, out, unsafe.Pointer(unsafe.SliceData(b.Work))
+		r.base[schedule.In], r.base[schedule.Out], r.base[schedule.Work] = in, out, unsafe.Pointer(unsafe.SliceData(b.Work))
 		if !p.eagerOnly || p.sharesTasks || r.dev != nil { // otherwise no rank reads base, and the store would delay the eager sends
-			r.self.base[In], r.self.base[Out], r.self.base[Work] = in, out, r.base[Work]
+			r.self.base[schedule.In], r.self.base[schedule.Out], r.self.base[schedule.Work] = in, out, r.base[schedule.Work]
 		}
 		switch fast := p.usesFastPath() && r.tracing == nil; {
 		case fast && p.eagerOnly:
@@ -48,20 +49,21 @@ func (r *Rank) Run(p *Program, b Buffers) error {
 
 // fits reports whether the buffers are large enough.
 func (p *Program) fits(b *Buffers) bool {
-	return int64(len(b.In)) >= p.need[In] && int64(len(b.Out)) >= p.need[Out] && int64(len(b.Work)) >= p.need[Work]
+	return int64(len(b.In)) >= p.need[schedule.In] && int64(len(b.Out)) >= p.need[schedule.Out] && int64(len(b.Work)) >= p.need[schedule.Work]
 }
 
 // overlaps reports whether In and Out overlap although the case is out of place.
 func (p *Program) overlaps(in, out uintptr) bool {
-	return in < out+uintptr(p.need[Out]) && out < in+uintptr(p.need[In]) && !p.c.InPlace && p.need[In] > 0 && p.need[Out] > 0
+	inBytes, outBytes := uintptr(p.need[schedule.In]), uintptr(p.need[schedule.Out])
+	return in < out+outBytes && out < in+inBytes && !p.c.InPlace && inBytes > 0 && outBytes > 0
 }
 
 // bufferError returns the error for buffers that fail fits or overlaps.
 func (p *Program) bufferError(b *Buffers) error {
-	for i, have := range [...]int{In: len(b.In), Out: len(b.Out), Work: len(b.Work)} {
+	for i, have := range [...]int{schedule.In: len(b.In), schedule.Out: len(b.Out), schedule.Work: len(b.Work)} {
 		if int64(have) < p.need[i] {
 			return fmt.Errorf("%s holds %d bytes, the program needs %d",
-				[...]string{In: "in", Out: "out", Work: "work"}[i], have, p.need[i])
+				[...]string{schedule.In: "in", schedule.Out: "out", schedule.Work: "work"}[i], have, p.need[i])
 		}
 	}
 	return errors.New("in and out overlap, but the case is not in place")

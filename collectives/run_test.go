@@ -14,7 +14,9 @@ import (
 
 	"busbw/collectives/host"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/collectives/schedule/scheduletest"
+	"busbw/collectives/transport"
 )
 
 // Fields that different ranks write are on different pairs of cache lines, also across neighbouring control blocks.
@@ -40,7 +42,7 @@ func TestControlBlockLayout(t *testing.T) {
 func TestEagerSlotsAreNotOverwritten(t *testing.T) {
 	const n, runs = 3, 2000
 	abort := runRanks(t, n, func(r *Rank) error {
-		p := mustCompile(t, r, Case{Op: Broadcast, Dtype: reduce.Uint8, Count: 24}, "direct", Params{})
+		p := mustCompile(t, r, Case{Op: schedule.Broadcast, Dtype: reduce.Uint8, Count: 24}, "direct", schedule.Params{})
 		if !p.eagerOnly {
 			return errors.New("24 bytes do not travel as an eager message")
 		}
@@ -76,8 +78,8 @@ func TestManyRanks(t *testing.T) {
 	}
 	for _, algo := range []string{"ring", "direct", "tree", "oneshot"} {
 		abort := runRanks(t, n, func(r *Rank) error {
-			c := Case{Op: AllReduce, Dtype: reduce.Float, Count: 4000}
-			p := mustCompile(t, r, c, algo, Params{})
+			c := Case{Op: schedule.AllReduce, Dtype: reduce.Float, Count: 4000}
+			p := mustCompile(t, r, c, algo, schedule.Params{})
 			in, out := make([]byte, 16000), make([]byte, 16000)
 			reduce.Fill(in, c.Dtype, c.Redop, n, r.team.Me, 0)
 			if err := r.Run(p, Buffers{In: in, Out: out}); err != nil {
@@ -98,7 +100,7 @@ func TestManyRanks(t *testing.T) {
 func TestProgressNamesAwaitedRank(t *testing.T) {
 	cause := errors.New("the node of rank 1 is gone")
 	for _, stealing := range []bool{false, true} {
-		abort := new(Abort)
+		abort := new(transport.Abort)
 		hub := NewHub(2, abort)
 		hub.oversubscribed = stealing
 		_, absentErr := NewRank(Team{Global: ranksTo(2), Me: 1}, hub, nil, abort) // it never runs
@@ -106,7 +108,7 @@ func TestProgressNamesAwaitedRank(t *testing.T) {
 		if err := errors.Join(absentErr, err); err != nil {
 			t.Fatal(err)
 		}
-		p := mustCompile(t, r, Case{Op: AllReduce, Dtype: reduce.Float, Count: 1 << 16}, "ring", Params{})
+		p := mustCompile(t, r, Case{Op: schedule.AllReduce, Dtype: reduce.Float, Count: 1 << 16}, "ring", schedule.Params{})
 		go func() {
 			deadline := time.Now().Add(20 * time.Second)
 			for r.Progress().Waiting != 1 && time.Now().Before(deadline) {
@@ -118,7 +120,7 @@ func TestProgressNamesAwaitedRank(t *testing.T) {
 			abort.Set(cause)
 		}()
 		err = r.Run(p, Buffers{In: make([]byte, 1<<18), Out: make([]byte, 1<<18)})
-		if !errors.Is(err, ErrAborted) || !strings.Contains(err.Error(), "rank 0: all_reduce: step") ||
+		if !errors.Is(err, transport.ErrAborted) || !strings.Contains(err.Error(), "rank 0: all_reduce: step") ||
 			!strings.Contains(err.Error(), "wait for rank 1") {
 			t.Errorf("stealing %t: error: %v", stealing, err)
 		}
@@ -134,7 +136,7 @@ func TestRunAllocatesNothing(t *testing.T) {
 	var before, after runtime.MemStats
 	abort := runRanks(t, n, func(r *Rank) error {
 		for _, count := range []int64{2, 1 << 10, 1 << 18} {
-			p := mustCompile(t, r, Case{Op: AllReduce, Dtype: reduce.Float, Redop: reduce.Avg, Count: count}, "ring", Params{Pieces: 2})
+			p := mustCompile(t, r, Case{Op: schedule.AllReduce, Dtype: reduce.Float, Redop: reduce.Avg, Count: count}, "ring", schedule.Params{Pieces: 2})
 			b := Buffers{In: make([]byte, 4*count), Out: make([]byte, 4*count)}
 			for i := range runs {
 				if err := r.Barrier(); err != nil {
@@ -180,7 +182,7 @@ func TestRunRefuses(t *testing.T) {
 		{Buffers{In: mem[:4000], Out: mem[3000:]}, "overlap"},
 	} {
 		abort := runRanks(t, 2, func(r *Rank) error {
-			p := mustCompile(t, r, Case{Op: AllReduce, Dtype: reduce.Float, Count: 1000}, "ring", Params{})
+			p := mustCompile(t, r, Case{Op: schedule.AllReduce, Dtype: reduce.Float, Count: 1000}, "ring", schedule.Params{})
 			if r.team.Me == 0 {
 				err := r.Run(p, x.b)
 				if err == nil || !strings.Contains(err.Error(), x.want) {
@@ -188,7 +190,7 @@ func TestRunRefuses(t *testing.T) {
 				}
 				return err
 			}
-			if err := r.Run(p, Buffers{In: make([]byte, 4000), Out: make([]byte, 4000)}); !errors.Is(err, ErrAborted) {
+			if err := r.Run(p, Buffers{In: make([]byte, 4000), Out: make([]byte, 4000)}); !errors.Is(err, transport.ErrAborted) {
 				t.Errorf("the other rank: %v", err)
 			}
 			return nil
@@ -205,9 +207,9 @@ func TestSlicedBroadcast(t *testing.T) {
 	for _, n := range []int{2, 3, 8} {
 		for i, size := range []int{n * host.DefaultL1Bytes / 4, 100_003, 1<<20 + 1} {
 			for _, inPlace := range []bool{false, true} {
-				root, abort := i%n, new(Abort)
-				c := Case{Op: Broadcast, Dtype: reduce.Uint8, Root: root, Count: int64(size), InPlace: inPlace,
-					Schedule: scheduletest.MustNew(t, Broadcast, "direct", Params{Ranks: n, Root: root})}
+				root, abort := i%n, new(transport.Abort)
+				c := Case{Op: schedule.Broadcast, Dtype: reduce.Uint8, Root: root, Count: int64(size), InPlace: inPlace,
+					Schedule: scheduletest.MustNew(t, schedule.Broadcast, "direct", schedule.Params{Ranks: n, Root: root})}
 				hub := NewHub(n, abort)
 				hub.oversubscribed = false // assume a CPU for each rank
 				data := make([]byte, size+splitRuns)
@@ -267,7 +269,7 @@ func TestTrace(t *testing.T) {
 	const n, count = 4, 1 << 12
 	abort := runRanks(t, n, func(r *Rank) error {
 		r.KeepTime(func() time.Duration { return time.Since(began) }, false)
-		p := mustCompile(t, r, Case{Op: AllReduce, Dtype: reduce.Uint8, Redop: reduce.Sum, Count: count}, "ring", Params{})
+		p := mustCompile(t, r, Case{Op: schedule.AllReduce, Dtype: reduce.Uint8, Redop: reduce.Sum, Count: count}, "ring", schedule.Params{})
 		b := Buffers{In: make([]byte, count), Out: make([]byte, count)}
 		for i := range b.In {
 			b.In[i] = byte(r.team.Me + 1)

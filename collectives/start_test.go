@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"busbw/collectives/transport"
 )
 
 // A modelMachine has a clock and a cable.
@@ -37,7 +39,7 @@ type modelMessage struct {
 // A modelRank is the clock and the link of a rank. Its true time advances only when it reads the clock or waits for a
 // message, so no result depends on how goroutines are scheduled.
 type modelRank struct {
-	Link // the methods that barriers do not call
+	transport.Link // the methods that barriers do not call
 	modelMachine
 	global int
 	peers  map[int]*modelRank
@@ -94,7 +96,7 @@ func (*modelRank) Poll() error                { return nil }
 // runOnModel runs f on each rank of a team; nodes are their machines. Global ranks differ from team ranks.
 func runOnModel(t *testing.T, machines []modelMachine, nodes []int, f func(me int, r *Rank, m *modelRank) error) {
 	t.Helper()
-	var abort Abort
+	var abort transport.Abort
 	global, models, hubs := make([]int, len(nodes)), map[int]*modelRank{}, map[int]*Hub{}
 	for me, n := range nodes {
 		global[me] = 2 * (len(nodes) - me)

@@ -12,6 +12,7 @@ import (
 
 	"busbw/collectives/host"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/collectives/schedule/scheduletest"
 )
 
@@ -48,14 +49,14 @@ func TestNoLostWakeups(t *testing.T) {
 		iterations /= 5
 	}
 	began := time.Now()
-	ring := scheduletest.MustNew(t, AllReduce, "ring", Params{Ranks: len(nodes)})
+	ring := scheduletest.MustNew(t, schedule.AllReduce, "ring", schedule.Params{Ranks: len(nodes)})
 	runOverTCP(t, nodes, ring, func(me int, r *Rank) error {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		host.Pin(host.AllowedCPUs(), me)
 		ranks[me].Store(r)
 		r.KeepTime(func() time.Duration { return time.Since(began) + time.Hour }, false)
-		p, err := r.Compile(Case{Op: AllReduce, Dtype: reduce.Uint32, Redop: reduce.Sum, Count: 2, Schedule: ring})
+		p, err := r.Compile(Case{Op: schedule.AllReduce, Dtype: reduce.Uint32, Redop: reduce.Sum, Count: 2, Schedule: ring})
 		if err != nil {
 			return err
 		}

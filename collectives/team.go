@@ -3,6 +3,8 @@ package collectives
 import (
 	"fmt"
 	"slices"
+
+	"busbw/collectives/schedule"
 )
 
 // Team is a group of ranks that run collectives together, as seen by one member. Team ranks are 0 … n-1. Links
@@ -74,7 +76,7 @@ func (t Team) leaders() []int {
 
 // Peers returns the global ranks to which t.Me needs a connection to run s and barriers. s may be nil. The relation
 // is symmetric: b is a peer of a exactly if a is a peer of b.
-func (t Team) Peers(s Schedule) []int {
+func (t Team) Peers(s schedule.Schedule) []int {
 	var peers []int
 	seen := make([]bool, len(t.Global))
 	add := func(q int) {

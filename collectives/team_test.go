@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 )
 
 func TestTeamRefuses(t *testing.T) {
-	abort := new(Abort)
+	abort := new(transport.Abort)
 	for _, x := range []struct {
 		t    Team
 		want string
@@ -36,7 +38,7 @@ func TestPeers(t *testing.T) {
 		team.Node = append(team.Node, i/3)
 	}
 	for _, algo := range []string{"ring", "tree", "direct", "hierarchical", "rails"} {
-		s, err := New(AllReduce, algo, Params{Ranks: n, Nodes: team.Node})
+		s, err := schedule.New(schedule.AllReduce, algo, schedule.Params{Ranks: n, Nodes: team.Node})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +65,7 @@ func TestPeers(t *testing.T) {
 
 // A team that is created again continues with its old state.
 func TestTeamIsReused(t *testing.T) {
-	abort := new(Abort)
+	abort := new(transport.Abort)
 	hub := NewHub(6, abort)
 	var wg sync.WaitGroup
 	for me := range 6 {
@@ -75,7 +77,7 @@ func TestTeamIsReused(t *testing.T) {
 						t.Error(err)
 						return
 					}
-					p := mustCompile(t, r, Case{Op: AllReduce, Dtype: reduce.Int64, Count: 1}, "oneshot", Params{})
+					p := mustCompile(t, r, Case{Op: schedule.AllReduce, Dtype: reduce.Int64, Count: 1}, "oneshot", schedule.Params{})
 					out := make([]byte, 8)
 					in := []byte{byte(1 + me), 0, 0, 0, 0, 0, 0, 0}
 					if err := r.Run(p, Buffers{In: in, Out: out}); err != nil {

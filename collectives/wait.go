@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"busbw/collectives/host"
+	"busbw/collectives/transport"
 )
 
 // awaitProgress waits until the progress of local rank q has reached want.
@@ -71,7 +72,7 @@ const (
 func (w *backoff) wait() error {
 	r := w.r
 	if err := r.abort.Err(); err != nil {
-		return fmt.Errorf("%w: %v", ErrAborted, err)
+		return fmt.Errorf("%w: %v", transport.ErrAborted, err)
 	}
 	if r.wire != nil && w.count%4 == 0 {
 		if err := r.wire.Poll(); err != nil {

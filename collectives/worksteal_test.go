@@ -11,14 +11,16 @@ import (
 	"time"
 
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/collectives/schedule/scheduletest"
+	"busbw/collectives/transport"
 )
 
 // runCase runs a case three times on ranks of one process, and returns each rank's last result. lanes > 0 enables
 // work stealing.
 func runCase(t *testing.T, c Case, n, lanes int) ([][]byte, error) {
 	t.Helper()
-	abort := new(Abort)
+	abort := new(transport.Abort)
 	hub := NewHub(n, abort)
 	hub.oversubscribed = lanes > 0
 	out := make([][]byte, n)
@@ -68,10 +70,10 @@ func TestWorkStealing(t *testing.T) {
 	}
 	turn := 0
 	for _, n := range ranks {
-		scheduletest.Each(func(op Op, name string) {
+		scheduletest.Each(func(op schedule.Op, name string) {
 			for _, count := range []int64{1, 300, large} {
 				turn++
-				p := Params{Ranks: n, Root: turn % n, Pieces: 1 + turn%4}
+				p := schedule.Params{Ranks: n, Root: turn % n, Pieces: 1 + turn%4}
 				if scheduletest.UsesNodes(name) {
 					p.Nodes = scheduletest.EvenNodes(n, 1)
 				}
@@ -128,7 +130,7 @@ func TestLanesAreFinalOnceAllJoined(t *testing.T) {
 // With work stealing, ranks name a peer that never arrives, and give up on an abort.
 func TestWorkStealingAborts(t *testing.T) {
 	const n = 4
-	abort := new(Abort)
+	abort := new(transport.Abort)
 	hub := NewHub(n, abort)
 	hub.oversubscribed = true
 	cause := errors.New("one is missing")
@@ -142,7 +144,7 @@ func TestWorkStealingAborts(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			p := mustCompile(t, r, Case{Op: AllReduce, Dtype: reduce.Float, Count: 40000}, "ring", Params{})
+			p := mustCompile(t, r, Case{Op: schedule.AllReduce, Dtype: reduce.Float, Count: 40000}, "ring", schedule.Params{})
 			in, out, work := p.Needs()
 			ready <- r
 			errs[me] = r.Run(p, Buffers{In: make([]byte, in), Out: make([]byte, out), Work: make([]byte, work)})
@@ -162,7 +164,7 @@ func TestWorkStealingAborts(t *testing.T) {
 	abort.Set(cause)
 	wg.Wait()
 	for me, err := range errs[:n-1] {
-		if !errors.Is(err, ErrAborted) {
+		if !errors.Is(err, transport.ErrAborted) {
 			t.Errorf("rank %d: %v", me, fmt.Sprint(err))
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 	"busbw/rdma/verbstest"
 )
 
@@ -49,7 +49,7 @@ func messenger(t testing.TB, l load) func() {
 	x, y, sent := bs[0].Link(), bs[1].Link(), uint64(0)
 	return func() {
 		sent++
-		must(t, errors.Join(y.(collectives.Expecter).Expect(0, 0, to), x.Poll(), x.Send(1, from), x.WaitSent(1, sent), y.Recv(0, to)))
+		must(t, errors.Join(y.(transport.Expecter).Expect(0, 0, to), x.Poll(), x.Send(1, from), x.WaitSent(1, sent), y.Recv(0, to)))
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/transport"
 	"busbw/reports/sliceutil"
 )
 
@@ -48,7 +48,7 @@ func NewBundle(devices []*Device, cfg LinkConfig) (*Bundle, error) {
 }
 
 // Link returns the link that stripes data over all ports, or the only link if there is one port.
-func (b *Bundle) Link() collectives.Link {
+func (b *Bundle) Link() transport.Link {
 	if len(b.links) == 1 {
 		return b.links[0]
 	}
@@ -181,7 +181,7 @@ func (s stripedLink) Send(rank int, p []byte) error {
 	}
 }
 
-// WaitSent implements collectives.Link.
+// WaitSent implements transport.Link.
 func (s stripedLink) WaitSent(rank int, n uint64) error {
 	return s.each(func(_ int, l *Link) error { return l.WaitSent(rank, n) })
 }
@@ -192,7 +192,7 @@ type expectedBytes struct {
 	perLink [MaxBundle]uint64
 }
 
-// Expect implements collectives.Expecter. It does nothing if spans of unknown length precede p, because p's offset
+// Expect implements transport.Expecter. It does nothing if spans of unknown length precede p, because p's offset
 // on each link is then unknown.
 func (s stripedLink) Expect(rank int, skip uint64, p []byte) error {
 	if _, err := s.links[0].connectedPeer(rank); err != nil || skip != s.expected[rank].total {
@@ -216,7 +216,7 @@ func (s stripedLink) announce(rank int, a *expectedBytes, p []byte) error {
 	return nil
 }
 
-// Recv implements collectives.Link.
+// Recv implements transport.Link.
 func (s stripedLink) Recv(rank int, p []byte) error {
 	return s.forEachStripe(rank, len(p), func(at, i int, l *Link) error {
 		if i == 0 && len(p) > minStripe { // let the other links receive while waiting for the first
@@ -228,7 +228,7 @@ func (s stripedLink) Recv(rank int, p []byte) error {
 	})
 }
 
-// Reduce implements collectives.Link.
+// Reduce implements transport.Link.
 func (s stripedLink) Reduce(rank int, dst, a []byte, k *reduce.Kernels) error {
 	return s.forEachStripe(rank, len(dst), func(at, i int, l *Link) error {
 		return l.Reduce(rank, s.stripe(dst[at:], i), s.stripe(a[at:len(dst)], i), k)
@@ -249,5 +249,5 @@ func (s stripedLink) forEachStripe(rank, size int, from func(at, i int, l *Link)
 	return nil
 }
 
-// Poll implements collectives.Link.
+// Poll implements transport.Link.
 func (s stripedLink) Poll() error { return s.each(func(_ int, l *Link) error { return l.Poll() }) }

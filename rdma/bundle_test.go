@@ -11,8 +11,8 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/collectives"
 	"busbw/collectives/linktest"
+	"busbw/collectives/transport"
 	"busbw/rdma/verbstest"
 )
 
@@ -74,7 +74,7 @@ func TestBundleConformsOnFakeVerbs(t *testing.T) {
 	if !onFakeVerbs(t, fourPorts()) {
 		return
 	}
-	linktest.Run(t, func(t testing.TB, ranks int, abort *collectives.Abort) (out []collectives.Link) {
+	linktest.Run(t, func(t testing.TB, ranks int, abort *transport.Abort) (out []transport.Link) {
 		for _, b := range bundles(t, ranks, 3, 1, LinkConfig{Abort: abort, Ring: 256 << 10}) {
 			out = append(out, b.Link())
 		}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
 // LinkConfig configures a rank's Link.
@@ -18,7 +18,7 @@ type LinkConfig struct {
 	Ring   int
 	Window int           // messages that a peer may send before they are consumed; default 64
 	Dead   time.Duration // a peer is dead if its device acknowledges nothing for this long; default 10 s
-	Abort  *collectives.Abort
+	Abort  *transport.Abort
 }
 
 // TokenRing is LinkConfig.Ring for a link whose data goes through slots: the ring carries only barrier tokens.
@@ -55,7 +55,7 @@ func (c *LinkConfig) normalize() error {
 	}
 	c.Dead = cmp.Or(c.Dead, 10*time.Second)
 	if c.Abort == nil {
-		c.Abort = new(collectives.Abort)
+		c.Abort = new(transport.Abort)
 	}
 	seen := map[int]bool{}
 	for _, p := range c.Peers {
@@ -112,7 +112,7 @@ type PairConfig struct {
 	// Dead is how long the peer's device may acknowledge nothing. It is also how long a completion may be overdue,
 	// beyond the time that a slow link needs for the bytes in flight. The default is 10 s.
 	Dead  time.Duration
-	Abort *collectives.Abort
+	Abort *transport.Abort
 }
 
 func (c *PairConfig) normalize() error {
@@ -129,7 +129,7 @@ func (c *PairConfig) normalize() error {
 	}
 	c.Dead = cmp.Or(c.Dead, 10*time.Second)
 	if c.Abort == nil {
-		c.Abort = new(collectives.Abort)
+		c.Abort = new(transport.Abort)
 	}
 	return nil
 }

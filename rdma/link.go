@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
-// Link carries spans between a rank and its peers over RC queue pairs. It implements collectives.Link.
+// Link carries spans between a rank and its peers over RC queue pairs. It implements transport.Link.
 //
 // To set it up, call NewLink on both sides, exchange the results of Hello over the control plane, and pass them to
 // Connect. Data may flow once every rank has connected. Registered buffers are sent and received without a copy.
@@ -273,7 +273,7 @@ func (l *Link) Attributes(rank int) ([]Attributes, error) {
 
 func (l *Link) peer(rank int) (*peer, error) {
 	if rank < 0 || rank >= len(l.byRank) || l.byRank[rank] == nil {
-		return nil, &collectives.LinkError{Rank: l.cfg.Rank, Peer: rank, Link: collectives.LinkVerbs,
+		return nil, &transport.LinkError{Rank: l.cfg.Rank, Peer: rank, Link: transport.LinkVerbs,
 			Err: errors.New("not one of the peers that the link was opened for")}
 	}
 	return l.byRank[rank], nil
@@ -281,9 +281,9 @@ func (l *Link) peer(rank int) (*peer, error) {
 
 func (l *Link) peerError(p *peer, err error) error {
 	if p == nil {
-		return &collectives.LinkError{Rank: l.cfg.Rank, Peer: -1, Link: collectives.LinkVerbs, Err: err}
+		return &transport.LinkError{Rank: l.cfg.Rank, Peer: -1, Link: transport.LinkVerbs, Err: err}
 	}
-	return &collectives.LinkError{Rank: l.cfg.Rank, Peer: p.rank, Link: collectives.LinkVerbs, Addr: p.addr, Err: err}
+	return &transport.LinkError{Rank: l.cfg.Rank, Peer: p.rank, Link: transport.LinkVerbs, Addr: p.addr, Err: err}
 }
 
 // free releases everything that build allocated, in the order that verbs require.

@@ -249,7 +249,7 @@ func (l *Link) Recv(rank int, b []byte) error {
 	})
 }
 
-// Expect implements collectives.Expecter.
+// Expect implements transport.Expecter.
 func (l *Link) Expect(rank int, skip uint64, b []byte) error {
 	p, err := l.connectedPeer(rank)
 	if err != nil {

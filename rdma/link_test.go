@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/linktest"
 	"busbw/collectives/reduce"
+	"busbw/collectives/transport"
 )
 
 // rail returns the first active port of this machine, and skips the test if there is none. The machines of rdma/lab
@@ -222,12 +222,12 @@ func fill(b []byte, rank, round int) {
 
 // A rank that waits for a silent peer returns when the run is aborted.
 func TestLinkAbort(t *testing.T) {
-	abort := new(collectives.Abort)
+	abort := new(transport.Abort)
 	ls := links(t, 2, nil, LinkConfig{Abort: abort})
 	cause := errors.New("rank 7 has had enough")
 	time.AfterFunc(50*time.Millisecond, func() { abort.Set(cause) })
 	err := ls[0].Recv(1, make([]byte, 100))
-	var le *collectives.LinkError
+	var le *transport.LinkError
 	if !errors.As(err, &le) || !le.Consequence() || !strings.Contains(err.Error(), cause.Error()) {
 		t.Errorf("got %v", err)
 	}
@@ -291,8 +291,8 @@ func (o owned) Close() error { return errors.Join(o.Link.Close(), o.d.Close()) }
 // paths.
 func TestConformance(t *testing.T) {
 	rail(t, nil)
-	linktest.Run(t, func(t testing.TB, ranks int, abort *collectives.Abort) []collectives.Link {
-		var out []collectives.Link
+	linktest.Run(t, func(t testing.TB, ranks int, abort *transport.Abort) []transport.Link {
+		var out []transport.Link
 		for _, l := range open(t, ranks, map[string]string{"NCCL_IB_QPS_PER_CONNECTION": "2"}, LinkConfig{Abort: abort, Ring: 256 << 10}) {
 			out = append(out, owned{l, l.q.dev})
 		}

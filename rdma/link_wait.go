@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
 // probeInterval is how long a wait is idle before it probes the peer.
@@ -160,7 +160,7 @@ func (w *waiter) step() error {
 		return nil
 	}
 	if first := l.cfg.Abort.Err(); first != nil {
-		return l.peerError(w.p, fmt.Errorf("%w: %v", collectives.ErrAborted, first))
+		return l.peerError(w.p, fmt.Errorf("%w: %v", transport.ErrAborted, first))
 	}
 	now := time.Now()
 	if w.since.IsZero() {

@@ -12,7 +12,7 @@ import (
 	"math/bits"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
 // Pair is one end of a connection for link tests, which measure what perftest does. The active end calls Run for
@@ -155,7 +155,7 @@ func (p *Pair) Connect(hello []byte) error {
 func (p *Pair) Attributes() ([]Attributes, error) { return p.q.attributes(0, p.cfg.QPs) }
 
 func (p *Pair) peerError(err error) error {
-	return &collectives.LinkError{Rank: p.cfg.Rank, Peer: p.cfg.Peer, Link: collectives.LinkVerbs, Addr: gidString(p.peer.GID), Err: err}
+	return &transport.LinkError{Rank: p.cfg.Rank, Peer: p.cfg.Peer, Link: transport.LinkVerbs, Addr: gidString(p.peer.GID), Err: err}
 }
 
 func (p *Pair) sendCommand(o command) error {
@@ -212,7 +212,7 @@ func (p *Pair) wait() error {
 // checkIdle returns the time since the last completion, or an error if the wait must end.
 func (p *Pair) checkIdle() (time.Duration, error) {
 	if first := p.cfg.Abort.Err(); first != nil {
-		return 0, p.peerError(fmt.Errorf("%w: %v", collectives.ErrAborted, first))
+		return 0, p.peerError(fmt.Errorf("%w: %v", transport.ErrAborted, first))
 	}
 	now := time.Now()
 	if p.idleSince.IsZero() {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
 // pairs returns two connected ends in this process.
@@ -107,14 +107,14 @@ func TestPair(t *testing.T) {
 
 // A waiting end returns when the run is aborted, and when the other end does not respond.
 func TestPairGivesUp(t *testing.T) {
-	abort := new(collectives.Abort)
+	abort := new(transport.Abort)
 	ps := pairs(t, PairConfig{Dead: 300 * time.Millisecond, Abort: abort})
 	if _, err := ps[0].Run(Test{Verb: Write, Size: 8, Count: 1}); !errors.Is(err, ErrDead) {
 		t.Errorf("got %v, want %v", err, ErrDead)
 	}
 	abort.Set(errors.New("enough"))
-	if err := ps[1].Serve(); !errors.Is(err, collectives.ErrAborted) {
-		t.Errorf("got %v, want %v", err, collectives.ErrAborted)
+	if err := ps[1].Serve(); !errors.Is(err, transport.ErrAborted) {
+		t.Errorf("got %v, want %v", err, transport.ErrAborted)
 	}
 }
 

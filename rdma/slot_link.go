@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 	"busbw/rdma/naming"
 )
 
@@ -15,7 +15,7 @@ import (
 // Each port writes its stripe of a piece into the same slot. Send and Recv carry host memory, in order with the
 // pieces.
 type SlotLink struct {
-	collectives.Link
+	transport.Link
 	b      *Bundle
 	rings  []slotMemory // by rank
 	idle   waiter       // waits on the link that last held up Sent or Take

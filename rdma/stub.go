@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
 // A build without cgo has no RDMA. These stubs return the error of Available.
@@ -27,7 +27,7 @@ type Region struct {
 }
 
 // Link carries spans over RC queue pairs.
-type Link struct{ collectives.Link }
+type Link struct{ transport.Link }
 
 // Pair is one end of a connection for link tests.
 type Pair struct{}
@@ -67,7 +67,7 @@ func (p *Pair) Close() error                         { return nil }
 type Bundle struct{}
 
 func NewBundle([]*Device, LinkConfig) (*Bundle, error)   { return nil, Available() }
-func (b *Bundle) Link() collectives.Link                 { return nil }
+func (b *Bundle) Link() transport.Link                   { return nil }
 func (b *Bundle) Hello(int) ([]byte, error)              { return nil, Available() }
 func (b *Bundle) Connect(int, []byte) error              { return Available() }
 func (b *Bundle) Register([]byte) (io.Closer, error)     { return nil, Available() }
@@ -76,7 +76,7 @@ func (b *Bundle) Drain() error                           { return nil }
 func (b *Bundle) Close() error                           { return nil }
 
 // SlotLink carries pieces of GPU buffers over a Bundle.
-type SlotLink struct{ collectives.Link }
+type SlotLink struct{ transport.Link }
 
 func (b *Bundle) Slots([]byte, int, int) (*SlotLink, error) { return nil, Available() }
 func (s *SlotLink) Register([]byte) (io.Closer, error)      { return nil, Available() }

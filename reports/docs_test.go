@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/render"
 )
@@ -92,7 +92,7 @@ func constantsBeside(t *testing.T, name string) (values []string) {
 func TestDocsNameStoredValues(t *testing.T) {
 	text := readPage(t, recordPage)
 	ops := append(constantsBeside(t, "NICLoopback"), record.IncidentOp, record.UnknownOp)
-	for _, op := range collectives.Ops() {
+	for _, op := range schedule.Ops() {
 		ops = append(ops, op.String())
 	}
 	for field, values := range map[string][]string{

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
@@ -60,7 +60,7 @@ func flagValues(f *pflag.Flag) (values []string, orFile bool) {
 	}
 	switch f.Name {
 	case "op":
-		return valueNames(collectives.Ops()), false
+		return valueNames(schedule.Ops()), false
 	case "profile":
 		return append(profile.Names(), profile.Auto), true
 	case "engine":

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/sliceutil"
@@ -18,12 +18,12 @@ import (
 // program is the value of --as: a program of nccl-tests. The zero value stands for none.
 type program struct {
 	name string
-	op   collectives.Op
+	op   schedule.Op
 }
 
 // programNames returns the programs that --as knows.
 func programNames() []string {
-	return sliceutil.Map(collectives.Ops(), func(op collectives.Op) string { return record.NCCLTestsProgram(op.String()) })
+	return sliceutil.Map(schedule.Ops(), func(op schedule.Op) string { return record.NCCLTestsProgram(op.String()) })
 }
 
 // Set takes a name or a path. Builds with MPI often have the NAME_SUFFIX _mpi.
@@ -33,7 +33,7 @@ func (p *program) Set(text string) error {
 	if i < 0 {
 		return fmt.Errorf("expected one of %s", strings.Join(programNames(), ", "))
 	}
-	*p = program{name, collectives.Ops()[i]}
+	*p = program{name, schedule.Ops()[i]}
 	return nil
 }
 

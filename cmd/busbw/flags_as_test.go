@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 )
@@ -52,7 +52,7 @@ func TestFlagsOverrideAs(t *testing.T) {
 			}
 		}
 	}
-	if ops := mustParseRun(t, "--op broadcast"+as).Request.Ops; !slices.Equal(ops, []collectives.Op{collectives.Broadcast}) {
+	if ops := mustParseRun(t, "--op broadcast"+as).Request.Ops; !slices.Equal(ops, []schedule.Op{schedule.Broadcast}) {
 		t.Errorf("--op broadcast: %v", ops)
 	}
 	for given, want := range map[string]string{

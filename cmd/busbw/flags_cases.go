@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -40,7 +40,7 @@ func (f *caseFlags) addCaseFlags(fl *pflag.FlagSet) {
 	f.addAsFlag(fl)
 	f.addNCCLTestsFlags(fl)
 	fl.StringSliceVar(&f.sizes, "sizes", nil, "list of sizes, instead of -b, -e, -f and -i")
-	fl.StringSliceVar(&f.ops, "op", f.ops, "operations: "+joinNames(collectives.Ops()))
+	fl.StringSliceVar(&f.ops, "op", f.ops, "operations: "+joinNames(schedule.Ops()))
 	fl.StringSliceVar(&f.algos, "algo", []string{record.AutoAlgorithm}, "algorithms, or auto (busbw run --help lists them)")
 	fl.StringSliceVar(&f.scopes, "scope", f.scopes,
 		"intra: within a node; cross: between nodes, one rank of each per group; global: all ranks")
@@ -81,7 +81,7 @@ func (f *caseFlags) request(fl *pflag.FlagSet) (*bench.Request, error) {
 		return nil, err
 	}
 	for _, o := range f.ops {
-		op, err := collectives.ParseOp(o)
+		op, err := schedule.ParseOp(o)
 		if err != nil {
 			return nil, err
 		}

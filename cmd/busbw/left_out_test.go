@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/store"
 )
 
@@ -18,11 +18,11 @@ func addUnread(t *testing.T, dir string) {
 	if err := errors.Join(os.Mkdir(filepath.Join(dir, "below"), 0o755), os.Symlink("below", filepath.Join(dir, "linked"))); err != nil {
 		t.Fatal(err)
 	}
-	clitest.WriteFile(t, filepath.Join(dir, "below/b.log"), programLog(collectives.AllReduce, 90, "a", "b"))
+	clitest.WriteFile(t, filepath.Join(dir, "below/b.log"), programLog(schedule.AllReduce, 90, "a", "b"))
 }
 
 func TestEachCommandNamesWhatItLeavesOut(t *testing.T) {
-	log := programLog(collectives.AllReduce, 90, "a", "b")
+	log := programLog(schedule.AllReduce, 90, "a", "b")
 	logs, acceptance, sweep := t.TempDir(), t.TempDir(), t.TempDir()
 	const release = "testdata/releases/35fba721/"
 	if err := errors.Join(os.CopyFS(acceptance, os.DirFS(release+"acceptance")), os.CopyFS(sweep, os.DirFS(release+"sweep"))); err != nil {

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // programLog returns a test of 8 GiB on hosts with eight H100 each.
-func programLog(op collectives.Op, busbw float64, hosts ...string) string {
+func programLog(op schedule.Op, busbw float64, hosts ...string) string {
 	const size = 8 << 30
 	var b strings.Builder
 	fmt.Fprintf(&b, "# Collective test starting: %s_perf\n", op)
@@ -21,7 +21,7 @@ func programLog(op collectives.Op, busbw float64, hosts ...string) string {
 		fmt.Fprintf(&b, "#  Rank %d Group 0 Pid %d on %s device %d [0x1%[4]d] %s\n", r, 100+r, hosts[r/8], r%8, loggedH100)
 	}
 	count := size / 4
-	if op != collectives.AllReduce && op != collectives.SendRecv {
+	if op != schedule.AllReduce && op != schedule.SendRecv {
 		count /= ranks
 	}
 	factor, _ := op.BusFactor(ranks)
@@ -35,11 +35,11 @@ func TestManyLogsEndShortlyWithTheUnevenTest(t *testing.T) {
 	dir := t.TempDir()
 	for i, sendrecv := range []float64{45, 45, 12.5, 45, 45} {
 		var log strings.Builder
-		for _, op := range []collectives.Op{collectives.AllReduce, collectives.AllGather, collectives.ReduceScatter, collectives.AllToAll} {
+		for _, op := range []schedule.Op{schedule.AllReduce, schedule.AllGather, schedule.ReduceScatter, schedule.AllToAll} {
 			log.WriteString(programLog(op, 90, "a", "b"))
 		}
 		files = append(files, filepath.Join(dir, fmt.Sprintf("nccl-tests-on-two-nodes-with-eight-gpus-job%d.log", i)))
-		clitest.WriteFile(t, files[i], log.String()+programLog(collectives.SendRecv, sendrecv, "a", "b"))
+		clitest.WriteFile(t, files[i], log.String()+programLog(schedule.SendRecv, sendrecv, "a", "b"))
 	}
 	for _, command := range []string{"import", "report", "import --network 8x400"} {
 		endingOf(t, command, files...).check(t, command, allWell, "12.50 GB/s", "job2.log")
@@ -47,7 +47,7 @@ func TestManyLogsEndShortlyWithTheUnevenTest(t *testing.T) {
 }
 
 func TestAHungLogAmongOthersIsNamed(t *testing.T) {
-	whole := programLog(collectives.AllReduce, 480, "a")
+	whole := programLog(schedule.AllReduce, 480, "a")
 	header, _, _ := strings.Cut(whole, "\n8589934592")
 	good, hung := writeLog(t, whole), filepath.Join(t.TempDir(), "stuck.log")
 	clitest.WriteFile(t, hung, header+"\n# size count type redop root time algbw busbw #wrong time algbw busbw #wrong\n")
@@ -58,7 +58,7 @@ func TestAHungLogAmongOthersIsNamed(t *testing.T) {
 
 func TestAProfilesOwnPortsShowASlowTestWithoutALimit(t *testing.T) {
 	for gbps, isSlow := range map[float64]bool{29.5: true, 30.5: false} {
-		log := programLog(collectives.AllToAll, 91, "a", "b") + programLog(collectives.SendRecv, gbps, "a", "b")
+		log := programLog(schedule.AllToAll, 91, "a", "b") + programLog(schedule.SendRecv, gbps, "a", "b")
 		e := endingOf(t, "import --profile hgx-h100-ndr", writeLog(t, log))
 		if e.status != exitOK || strings.Contains(e.text(), "add --network; otherwise: busbw accept") != isSlow {
 			t.Errorf("%g GB/s: status %d: %s", gbps, e.status, e.text())
@@ -78,7 +78,7 @@ func TestNoTableClearsANodeThatFailsInAnother(t *testing.T) {
 			case 1:
 				sent /= 4
 			}
-			log := programLog(collectives.AllReduce, reduced, hosts...) + programLog(collectives.SendRecv, sent, hosts...)
+			log := programLog(schedule.AllReduce, reduced, hosts...) + programLog(schedule.SendRecv, sent, hosts...)
 			clitest.WriteFile(t, filepath.Join(dir, strings.Join(hosts, "-")+".log"), log)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
@@ -96,7 +96,7 @@ busbw compare.`,
 	fl := cmd.Flags()
 	fl.SortFlags = false
 	fl.StringSliceVar(&f.ops, "op", nil,
-		"operations: "+joinNames(collectives.Ops())+" (default: all_reduce, or those of --like if it has only others)")
+		"operations: "+joinNames(schedule.Ops())+" (default: all_reduce, or those of --like if it has only others)")
 	fl.StringVar(&f.engine, "engine", "", "nccl, or native for busbw's own schedules (default: nccl; with --like, as measured)")
 	fl.StringSliceVar(&f.algos, "algo", []string{record.BestAlgorithm},
 		"best for the engine's choice, or schedules, which imply --engine native")
@@ -197,7 +197,7 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 		}
 	}
 	for _, name := range f.ops {
-		op, err := collectives.ParseOp(name)
+		op, err := schedule.ParseOp(name)
 		if err != nil {
 			return nil, usageError{err}
 		}

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan"
 	"busbw/reports/conclusion"
 	"busbw/reports/inputs"
@@ -78,7 +78,7 @@ func (f *planFlags) writeAlternatives(w io.Writer, all []plan.Alternative) {
 		}
 		words := []string{
 			"busbw plan --like", textfmt.ShellQuote(plan.LikeArgument(a.Files)),
-			"--op", strings.Join(sliceutil.Map(a.Ops, collectives.Op.String), ","),
+			"--op", strings.Join(sliceutil.Map(a.Ops, schedule.Op.String), ","),
 		}
 		if f.nodes != nil && a.CrossesNodes { // one node does not show the network
 			words = append(words, "--nodes", strings.Join(sliceutil.Map(f.nodes, strconv.Itoa), ","))

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
@@ -71,7 +71,7 @@ func TestSizesThatStopShortAreNoted(t *testing.T) {
 // sizesOfProfile returns the sizes of all_reduce that a profile chooses for one node.
 func sizesOfProfile(p *profile.Profile) (sizes []int64) {
 	for _, test := range p.CollectivesOfRun([]string{"gpu-01"}, nil) {
-		if test.Op == collectives.AllReduce {
+		if test.Op == schedule.AllReduce {
 			sizes = append(sizes, test.Sizes...)
 		}
 	}

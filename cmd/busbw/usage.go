@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/document"
 	"busbw/coordinator/measure"
 	"busbw/reports/fmtutil"
@@ -72,12 +72,12 @@ func checkedFormatFlag(cmd *cobra.Command, format *string, formats []string) {
 // algorithmsHelp lists the algorithms, one operation per line.
 func algorithmsHelp() string {
 	var b strings.Builder
-	for _, op := range collectives.Ops() {
+	for _, op := range schedule.Ops() {
 		also := ""
-		if a := collectives.Aliases(op); len(a) > 0 {
+		if a := schedule.Aliases(op); len(a) > 0 {
 			also = " (" + strings.Join(a, ", ") + ")"
 		}
-		fmt.Fprintf(&b, "  %-15s %s%s\n", op, strings.Join(collectives.Algorithms(op), ", "), also)
+		fmt.Fprintf(&b, "  %-15s %s%s\n", op, strings.Join(schedule.Algorithms(op), ", "), also)
 	}
 	return b.String()
 }

@@ -8,10 +8,12 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 )
 
 // Maker returns fully connected links for ranks 0 … ranks-1, which watch abort. The suite closes them.
-type Maker func(t testing.TB, ranks int, abort *collectives.Abort) []collectives.Link
+type Maker func(t testing.TB, ranks int, abort *transport.Abort) []transport.Link
 
 // Store is a device whose memory holds a rank's buffers.
 type Store interface {
@@ -34,7 +36,7 @@ type Kit struct {
 	Stores func(t testing.TB, ranks int) []Store
 }
 
-// Run tests links against the contract of collectives.Link, alone and combined with a hub.
+// Run tests links against the contract of transport.Link, alone and combined with a hub.
 func Run(t *testing.T, make Maker) { Kit{Links: make}.Apart(t) }
 
 // RunHub runs the suite on ranks that share a hub.
@@ -82,8 +84,8 @@ func (k Kit) testOperations(t *testing.T, perNode int, ranks []int) {
 			w := k.newWorld(t, n, perNode)
 			sampled := len(ranks) > 1 && k.Stores == nil && (testing.Short() || n > 4)
 			turn, algorithm := 0, 0
-			for _, op := range collectives.Ops() {
-				for _, name := range collectives.Algorithms(op) {
+			for _, op := range schedule.Ops() {
+				for _, name := range schedule.Algorithms(op) {
 					algorithm++
 					for i, count := range k.counts(n) {
 						if sampled && (i+algorithm+n)%3 != 0 {
@@ -93,7 +95,7 @@ func (k Kit) testOperations(t *testing.T, perNode int, ranks []int) {
 							count *= int64(n)
 						}
 						turn++
-						p := collectives.Params{Pieces: 1 + turn%3, Channels: 1 + turn%2}
+						p := schedule.Params{Pieces: 1 + turn%3, Channels: 1 + turn%2}
 						if !w.testCase(t, op, name, p, count, turn) {
 							return
 						}
@@ -108,10 +110,10 @@ func (k Kit) testOperations(t *testing.T, perNode int, ranks []int) {
 func (k Kit) Rails(t *testing.T, perNode int) {
 	w, turn := k.newWorld(t, 2*perNode, perNode), 0
 	for _, rails := range [][]int{allRanks(perNode), {perNode - 1, 0}, {0}} {
-		for _, op := range collectives.Ops() {
-			for _, name := range collectives.Algorithms(op) {
-				p := collectives.Params{Ranks: w.n, Nodes: w.nodes, Pieces: 2*len(rails) + turn%2, Rails: rails}
-				if s, err := collectives.New(op, name, p); err != nil || s.Shape().Rails == 0 {
+		for _, op := range schedule.Ops() {
+			for _, name := range schedule.Algorithms(op) {
+				p := schedule.Params{Ranks: w.n, Nodes: w.nodes, Pieces: 2*len(rails) + turn%2, Rails: rails}
+				if s, err := schedule.New(op, name, p); err != nil || s.Shape().Rails == 0 {
 					continue
 				}
 				turn++
@@ -138,12 +140,12 @@ func (k Kit) counts(n int) []int64 {
 }
 
 // testCase runs one case, out of place and in place, and reports whether the world is still usable.
-func (w *world) testCase(t *testing.T, op collectives.Op, name string, p collectives.Params, count int64, turn int) bool {
+func (w *world) testCase(t *testing.T, op schedule.Op, name string, p schedule.Params, count int64, turn int) bool {
 	t.Helper()
 	p.Ranks, p.Root, p.Nodes = w.n, turn%w.n, w.nodes
-	s, err := collectives.New(op, name, p)
+	s, err := schedule.New(op, name, p)
 	if err != nil {
-		if errors.Is(err, collectives.ErrUneven) {
+		if errors.Is(err, schedule.ErrUneven) {
 			return true
 		}
 		t.Errorf("%s %s: %v", op, name, err)
@@ -260,11 +262,11 @@ func (k Kit) testGroups(t *testing.T, perNode int) {
 			return err
 		}
 		for i := range 20 {
-			s, err := collectives.New(collectives.AllReduce, "ring", collectives.Params{Ranks: 2, Pieces: 2})
+			s, err := schedule.New(schedule.AllReduce, "ring", schedule.Params{Ranks: 2, Pieces: 2})
 			if err != nil {
 				return err
 			}
-			c := collectives.Case{Op: collectives.AllReduce, Count: int64(100 + 3000*i*(1+g%2)), Dtype: reduce.Int32, Schedule: s}
+			c := collectives.Case{Op: schedule.AllReduce, Count: int64(100 + 3000*i*(1+g%2)), Dtype: reduce.Int32, Schedule: s}
 			if err := w.runOn(r, c, 2, g/2, g, 1); err != nil {
 				return err
 			}
@@ -280,11 +282,11 @@ func (k Kit) testGroups(t *testing.T, perNode int) {
 func (k Kit) testAbort(t *testing.T, perNode int) {
 	for _, name := range []string{"ring", "tree", "direct"} {
 		w := k.newWorld(t, 3, perNode)
-		s, err := collectives.New(collectives.AllReduce, name, collectives.Params{Ranks: 3})
+		s, err := schedule.New(schedule.AllReduce, name, schedule.Params{Ranks: 3})
 		if err != nil {
 			t.Fatal(err)
 		}
-		c := collectives.Case{Op: collectives.AllReduce, Count: 1 << 20, Dtype: reduce.Float, Schedule: s}
+		c := collectives.Case{Op: schedule.AllReduce, Count: 1 << 20, Dtype: reduce.Float, Schedule: s}
 		cause := errors.New("rank 2 is gone")
 		var since [3]time.Duration
 		err = w.runAll(t, func(me int) error {
@@ -325,13 +327,13 @@ func (k Kit) testLarge(t *testing.T, perNode int) {
 	}
 	for _, name := range []string{"ring", "direct", "halving", "doubling", "oneshot"} {
 		for _, pieces := range []int{1, 16} {
-			s, err := collectives.New(collectives.AllReduce, name, collectives.Params{Ranks: 2, Pieces: pieces})
+			s, err := schedule.New(schedule.AllReduce, name, schedule.Params{Ranks: 2, Pieces: pieces})
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, inPlace := range []bool{false, true} {
 				c := collectives.Case{
-					Op:       collectives.AllReduce,
+					Op:       schedule.AllReduce,
 					Count:    count,
 					Dtype:    reduce.Float,
 					Redop:    reduce.Avg,

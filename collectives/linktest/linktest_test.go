@@ -7,8 +7,8 @@ import (
 	"time"
 	"unsafe"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/transport"
 )
 
 func TestHub(t *testing.T) { RunHub(t) }
@@ -21,7 +21,7 @@ func TestStrictLink(t *testing.T) { Run(t, rendezvousLinks) }
 type rendezvousLink struct {
 	me       int
 	channels [][]*channel // by sender and receiver
-	abort    *collectives.Abort
+	abort    *transport.Abort
 }
 
 // channel is one direction between two ranks.
@@ -31,9 +31,9 @@ type channel struct {
 	wakeup chan struct{} // signalled after taken grows
 }
 
-func rendezvousLinks(_ testing.TB, ranks int, abort *collectives.Abort) []collectives.Link {
+func rendezvousLinks(_ testing.TB, ranks int, abort *transport.Abort) []transport.Link {
 	channels := make([][]*channel, ranks)
-	var links []collectives.Link
+	var links []transport.Link
 	for a := range ranks {
 		channels[a] = make([]*channel, ranks)
 		for b := range ranks {
@@ -82,7 +82,7 @@ func (s *rendezvousLink) take(peer int, n int, use func(p []byte)) error {
 }
 
 // receive blocks until c has a value or the run is aborted.
-func receive[T any](c chan T, abort *collectives.Abort) (v T, err error) {
+func receive[T any](c chan T, abort *transport.Abort) (v T, err error) {
 	for err == nil {
 		select {
 		case v = <-c:

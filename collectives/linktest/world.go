@@ -13,6 +13,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 )
 
 // stuckTimeout is the time after which a collective counts as deadlocked.
@@ -24,9 +26,9 @@ type world struct {
 	nodes  []int // process of each rank
 	hubs   map[int]*collectives.Hub
 	wires  []*collectives.Wire // nil without links
-	links  []collectives.Link
+	links  []transport.Link
 	stores []Store // nil without devices
-	abort  *collectives.Abort
+	abort  *transport.Abort
 }
 
 // newWorld creates n ranks, of which perNode share a process and a hub. perNode = 0 means all. It creates links
@@ -35,7 +37,7 @@ func (k Kit) newWorld(t testing.TB, n, perNode int) *world {
 	procs := runtime.GOMAXPROCS(0)
 	runtime.GOMAXPROCS(max(procs, n+2)) // as NewHub recommends
 	t.Cleanup(func() { runtime.GOMAXPROCS(procs) })
-	w := &world{n: n, hubs: map[int]*collectives.Hub{}, abort: new(collectives.Abort)}
+	w := &world{n: n, hubs: map[int]*collectives.Hub{}, abort: new(transport.Abort)}
 	if perNode <= 0 {
 		perNode = n
 	}
@@ -175,13 +177,13 @@ func newMemory(c collectives.Case, ranks, rank int, work int64, s Store) (*memor
 	size := int64(c.Dtype.Size())
 	in, out := lengths(c, ranks, rank)
 	switch {
-	case c.InPlace && (c.Op == collectives.AllGather || c.Op == collectives.Gather && rank == c.Root):
+	case c.InPlace && (c.Op == schedule.AllGather || c.Op == schedule.Gather && rank == c.Root):
 		m.out = m.alloc(out * size)
 		m.in = m.out[int64(rank)*in*size:][:in*size]
-	case c.InPlace && (c.Op == collectives.ReduceScatter || c.Op == collectives.Scatter && rank == c.Root):
+	case c.InPlace && (c.Op == schedule.ReduceScatter || c.Op == schedule.Scatter && rank == c.Root):
 		m.in = m.alloc(in * size)
 		m.out = m.in[int64(rank)*out*size:][:out*size]
-	case c.InPlace && c.Op != collectives.Gather && c.Op != collectives.Scatter: // there, ranks other than the root have only one buffer
+	case c.InPlace && c.Op != schedule.Gather && c.Op != schedule.Scatter: // there, ranks other than the root have only one buffer
 		m.in = m.alloc(max(in, out) * size)
 		m.out = m.in
 	default:
@@ -204,17 +206,17 @@ func lengths(c collectives.Case, ranks, rank int) (in, out int64) {
 		return 0
 	}
 	switch c.Op {
-	case collectives.Broadcast:
+	case schedule.Broadcast:
 		return atRoot(s), s
-	case collectives.Reduce:
+	case schedule.Reduce:
 		return s, atRoot(s)
-	case collectives.AllGather:
+	case schedule.AllGather:
 		return block, s
-	case collectives.ReduceScatter:
+	case schedule.ReduceScatter:
 		return s, block
-	case collectives.Gather:
+	case schedule.Gather:
 		return block, atRoot(s)
-	case collectives.Scatter:
+	case schedule.Scatter:
 		return atRoot(s), block
 	}
 	return s, s
@@ -258,11 +260,11 @@ func (m *memory) check(c collectives.Case, ranks, rank int) error {
 		return fmt.Errorf("rank %d: the input has changed", rank)
 	}
 	if c.Op.Reduces() {
-		if len(m.out) == 0 || c.Op == collectives.Reduce && rank != c.Root {
+		if len(m.out) == 0 || c.Op == schedule.Reduce && rank != c.Root {
 			return nil
 		}
 		first := int64(0)
-		if c.Op == collectives.ReduceScatter {
+		if c.Op == schedule.ReduceScatter {
 			first = int64(rank) * c.Count / int64(ranks)
 		}
 		if wrong, at := reduce.Check(m.out, c.Dtype, c.Redop, ranks, first); wrong != 0 {
@@ -276,13 +278,13 @@ func (m *memory) check(c collectives.Case, ranks, rank int) error {
 	want := make([]byte, len(m.out))
 	block := int(c.Count) / ranks * c.Dtype.Size()
 	switch c.Op {
-	case collectives.Broadcast:
+	case schedule.Broadcast:
 		stamp(want, c.Root, 0)
-	case collectives.SendRecv:
+	case schedule.SendRecv:
 		stamp(want, (rank+ranks-1)%ranks, 0)
-	case collectives.Scatter:
+	case schedule.Scatter:
 		stamp(want, c.Root, rank*block)
-	case collectives.AllToAll:
+	case schedule.AllToAll:
 		for q := range ranks {
 			stamp(want[q*block:][:block], q, rank*block)
 		}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
@@ -94,7 +94,7 @@ func TestKnownSlowdownByUplinks(t *testing.T) {
 		{[]string{"a1"}, 1, 1}, {[]string{"a1", "a2"}, 1, 1}, {[]string{"a1", "b1"}, 3, 3}, {[]string{"a1", "x"}, 1, 3},
 		{[]string{"a1", "a2", "b1", "b2"}, 1.5, 2}, {[]string{"a1", "b1", "a2", "b2"}, 3, 2},
 	} {
-		ring, alltoall := f.slowdown(collectives.AllReduce, c.nodes), f.slowdown(collectives.AllToAll, c.nodes)
+		ring, alltoall := f.slowdown(schedule.AllReduce, c.nodes), f.slowdown(schedule.AllToAll, c.nodes)
 		if math.Abs(ring-c.ring) > 1e-9 || math.Abs(alltoall-c.alltoall) > 1e-9 {
 			t.Errorf("%+v: %g and %g", c, ring, alltoall)
 		}

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
@@ -24,7 +24,7 @@ func (in *Input) forProfile() *profile.Acceptance {
 // Block is a set of nodes that an acceptance judged against a limit on an operation.
 type Block struct {
 	Hosts    []string
-	Op       collectives.Op
+	Op       schedule.Op
 	Limit    *profile.Limit
 	GBps     float64 // busbw; the best of repeated measurements
 	Want     string  // the limit for this block, with its source

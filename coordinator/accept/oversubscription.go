@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // A fabric is the leaf switches of the nodes, with the stated ratio of a leaf's ports to its uplinks.
@@ -60,7 +60,7 @@ func (in *Input) stateRatioInRetests(r *Report) {
 // In an alltoall of k nodes, each sends (k-m)/(k-1) of its traffic out of its leaf; a node of unknown leaf, all of it.
 // The other operations run as rings, or as trees that cross less often. A ring leaves a leaf with the traffic of one node
 // wherever the next node is known to be on another.
-func (f fabric) slowdown(op collectives.Op, nodes []string) float64 {
+func (f fabric) slowdown(op schedule.Op, nodes []string) float64 {
 	k := len(nodes)
 	if f.ratio <= 1 || k < 2 {
 		return 1
@@ -79,7 +79,7 @@ func (f fabric) slowdown(op collectives.Op, nodes []string) float64 {
 			m = 1
 		}
 		share := float64(exits[leaf]) / float64(m)
-		if op == collectives.AllToAll {
+		if op == schedule.AllToAll {
 			share = float64(k-m) / float64(k-1)
 		}
 		worst = max(worst, f.ratio*share)

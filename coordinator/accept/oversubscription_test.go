@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 )
@@ -25,7 +25,7 @@ func TestSlowdownOfUnevenBlocks(t *testing.T) {
 		{"only known neighbours cross", "aabx", "2 4", 4},
 	} {
 		f, nodes := fabric{ratio: c.ratio, leaf: map[string]int{"a": 1, "b": 2}}, strings.Split(c.nodes, "")
-		expectThat(t, c.rule, c.want, f.slowdown(collectives.AllGather, nodes), f.slowdown(collectives.AllToAll, nodes))
+		expectThat(t, c.rule, c.want, f.slowdown(schedule.AllGather, nodes), f.slowdown(schedule.AllToAll, nodes))
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
@@ -349,14 +349,14 @@ func (in *Input) speedText() string {
 func (in *Input) largestAllReduce() (best *record.Result, gbps float64) {
 	for i := range in.Results {
 		r := &in.Results[i]
-		if r.Op != collectives.AllReduce.String() || r.Scope != record.GlobalScope || r.Nodes < 2 ||
+		if r.Op != schedule.AllReduce.String() || r.Scope != record.GlobalScope || r.Nodes < 2 ||
 			r.Error != "" || best != nil && (r.Bytes < best.Bytes || r.Nodes < best.Nodes) {
 			continue
 		}
 		if best != nil && r.Bytes == best.Bytes && r.Nodes == best.Nodes && best.OnNCCL() && !r.OnNCCL() {
 			continue
 		}
-		if v, ok := profile.Busbw(collectives.AllReduce, r.Ranks, r.Bytes, stats.Median(r.Seconds)); ok {
+		if v, ok := profile.Busbw(schedule.AllReduce, r.Ranks, r.Bytes, stats.Median(r.Seconds)); ok {
 			best, gbps = r, v
 		}
 	}

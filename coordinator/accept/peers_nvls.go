@@ -3,7 +3,7 @@ package accept
 import (
 	"fmt"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -26,15 +26,15 @@ func ncclRatesByNode(results []record.Result) map[string]ncclRates {
 		if !isWithinEachNode(r) || !r.OnNCCL() || r.Error != "" {
 			continue
 		}
-		op, err := collectives.ParseOp(r.Op)
-		if err != nil || op != collectives.AllReduce && op != collectives.AllGather {
+		op, err := schedule.ParseOp(r.Op)
+		if err != nil || op != schedule.AllReduce && op != schedule.AllGather {
 			continue
 		}
 		peers := peersInTest(r, profile.GroupBusbw(r, op))
 		for g, gbps := range peers.gbps {
 			rates := out[r.Hosts[g]]
 			best := &rates.allReduce
-			if op == collectives.AllGather {
+			if op == schedule.AllGather {
 				best = &rates.allGather
 			}
 			if gbps > best.gbps {

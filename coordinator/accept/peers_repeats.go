@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
@@ -35,7 +35,7 @@ func groupTests(results []record.Result) (tests []groupTest) {
 		if !isWithinEachNode(r) && r.Scope != record.BlockScope {
 			continue
 		}
-		op, err := collectives.ParseOp(r.Op)
+		op, err := schedule.ParseOp(r.Op)
 		if err != nil || r.Error != "" {
 			continue
 		}

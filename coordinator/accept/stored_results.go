@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
@@ -70,7 +70,7 @@ func bandwidthsOf(r *record.Result) (all []record.Measured) {
 	if r.Scope == record.DeviceScope {
 		return []record.Measured{{ID: record.DeviceTest(r.Op, r.InGPU()), Heading: deviceTestName(r), Value: profile.DeviceGBps(r)}}
 	}
-	op, err := collectives.ParseOp(r.Op)
+	op, err := schedule.ParseOp(r.Op)
 	if err != nil || len(r.Seconds) == 0 {
 		return nil
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
@@ -35,7 +34,7 @@ const minWireBoundBytes = 16 << 20
 const forkPenalty = 1.05
 
 // frugalCandidates returns the candidates that send no data between two nodes repeatedly, or all if none does.
-func frugalCandidates(op collectives.Op, candidates []string) []string {
+func frugalCandidates(op schedule.Op, candidates []string) []string {
 	repeats := func(name string) bool { return schedule.HasTrait(op, name, schedule.IgnoresNodes) }
 	frugal := slices.DeleteFunc(slices.Clone(candidates), repeats)
 	if len(frugal) == 0 {
@@ -46,7 +45,7 @@ func frugalCandidates(op collectives.Op, candidates []string) []string {
 
 // chooseByModel returns the two candidates with the shortest estimated time on a layout.
 func chooseByModel(
-	l collectives.Layout, op collectives.Op, channels int, bytes, chunk int64, candidates []string, crossNIC string,
+	l schedule.Layout, op schedule.Op, channels int, bytes, chunk int64, candidates []string, crossNIC string,
 ) (c autoChoice) {
 	type guess struct {
 		name    string
@@ -56,7 +55,7 @@ func chooseByModel(
 	if l.PerNode > 1 && bytes >= minWireBoundBytes {
 		candidates = frugalCandidates(op, candidates)
 	}
-	isWireBoundBroadcast := op == collectives.Broadcast && bytes >= minWireBoundBytes && l.Nodes > 2 && !l.OnDevices
+	isWireBoundBroadcast := op == schedule.Broadcast && bytes >= minWireBoundBytes && l.Nodes > 2 && !l.OnDevices
 	var all []guess
 	for _, name := range candidates {
 		t, ok := l.Estimate(op, name, bytes, chunk, channels)
@@ -114,7 +113,7 @@ func (b *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error)
 		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), l.Nodes == 1, c.candidates)
 	}
 	if l.Nodes > 1 && b.verbs == nil && !b.gpu {
-		if a := collectives.AutoOverTCP(c.op, c.params, c.size()); slices.Contains(c.candidates, a) {
+		if a := schedule.AutoOverTCP(c.op, c.params, c.size()); slices.Contains(c.candidates, a) {
 			had.algorithm = a
 		}
 	}
@@ -123,7 +122,7 @@ func (b *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error)
 	}
 	loopback := l.PerNode == 1 && b.machine.Shared == len(b.Nodes) && !b.onDevices()
 	if !ok || l.Nodes == 1 || l.Ranks() == 2 || loopback || len(c.candidates) < 2 {
-		return had, nil // collectives.Auto has a measured table for these layouts
+		return had, nil // schedule.Auto has a measured table for these layouts
 	}
 	if b.Calibration.paths == nil {
 		var err error
@@ -147,7 +146,7 @@ func (b *Bench) severalIslands() bool {
 
 // measuredLayout returns the case's layout with the measured paths. ok is false if they were not measured or do not
 // apply.
-func (b *Bench) measuredLayout(c Case) (l collectives.Layout, ok bool) {
+func (b *Bench) measuredLayout(c Case) (l schedule.Layout, ok bool) {
 	if l, ok = layoutOf(c.params); !ok || l.Nodes == 1 || b.Calibration.paths == nil {
 		return l, false
 	}
@@ -178,7 +177,7 @@ func (k *Calibration) Restore(results []record.Result) {
 
 // layoutOf returns the number of nodes and ranks per node of a group. ok is false if its nodes have different
 // numbers of ranks.
-func layoutOf(p collectives.Params) (l collectives.Layout, ok bool) {
+func layoutOf(p schedule.Params) (l schedule.Layout, ok bool) {
 	for i, n := range p.Nodes {
 		if i == 0 || n != p.Nodes[i-1] {
 			l.Nodes++
@@ -197,9 +196,9 @@ func layoutOf(p collectives.Params) (l collectives.Layout, ok bool) {
 // pathModel holds the latency and bandwidth between ranks, measured with all ranks active. Auto chooses algorithms
 // by it.
 type pathModel struct {
-	cross, intra collectives.Path
+	cross, intra schedule.Path
 	ranksPerNIC  int     // ranks of a node that share a NIC
-	taskSeconds  float64 // of GPUs; see collectives.Layout
+	taskSeconds  float64 // of GPUs; see schedule.Layout
 }
 
 // Message sizes of the path measurement. largeMessage is the default chunk of a ring.
@@ -300,7 +299,7 @@ func (b *Bench) samplePath(ctx context.Context, groups [][]int) (x pathSamples, 
 
 // model fits a path to the samples. A message takes the latency alpha, plus a per-message overhead, plus a time per
 // byte.
-func (x pathSamples) model(largeBytes int64) (p collectives.Path) {
+func (x pathSamples) model(largeBytes int64) (p schedule.Path) {
 	each := min(x.pipelined, x.tiny)
 	middle, large := max(x.middle-x.tiny, 1e-9), max(x.large-x.tiny, 1e-9)
 	for size := int64(64); size <= largeBytes; size *= 2 {
@@ -309,8 +308,8 @@ func (x pathSamples) model(largeBytes int64) (p collectives.Path) {
 		if size > middleMessage {
 			bytes = middle + (large-middle)*(b-middleMessage)/float64(largeBytes-middleMessage)
 		}
-		p = append(p, collectives.Segment{UpTo: size,
-			Class: collectives.Class{Alpha: x.tiny - each, GBps: b / max(each+bytes, 1e-9) / 1e9}})
+		p = append(p, schedule.Segment{UpTo: size,
+			Class: schedule.Class{Alpha: x.tiny - each, GBps: b / max(each+bytes, 1e-9) / 1e9}})
 	}
 	return p
 }
@@ -318,8 +317,8 @@ func (x pathSamples) model(largeBytes int64) (p collectives.Path) {
 // timeExchange returns the median time for every rank to send a message to the next rank of its group, over about
 // 20 ms of iterations.
 func (b *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, mode string) (seconds float64, err error) {
-	c := Case{scope: "paths", op: collectives.SendRecv, algo: "direct", dtype: b.req.Dtype, redop: b.req.Redop,
-		groups: groups, customGroups: true, params: collectives.Params{Ranks: len(groups[0]), Channels: 1}, pieces: 1}
+	c := Case{scope: "paths", op: schedule.SendRecv, algo: "direct", dtype: b.req.Dtype, redop: b.req.Redop,
+		groups: groups, customGroups: true, params: schedule.Params{Ranks: len(groups[0]), Channels: 1}, pieces: 1}
 	c.bytes = bytes
 	c.count = bytes / int64(b.req.Dtype.Size())
 	body := b.caseBody(c)
@@ -359,7 +358,7 @@ func (b *Bench) timeExchange(ctx context.Context, groups [][]int, bytes int64, m
 }
 
 // layout returns l with the measured paths. memory is the reduction rate in GB/s.
-func (p *pathModel) layout(l collectives.Layout, memory float64) collectives.Layout {
+func (p *pathModel) layout(l schedule.Layout, memory float64) schedule.Layout {
 	l.Cross, l.Intra, l.TaskSeconds = p.cross, p.intra, p.taskSeconds
 	if l.PerNode == 1 {
 		l.Intra = l.Cross

@@ -6,32 +6,32 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 )
 
 // hgx returns 16 nodes with 8 GPUs and a 400G NIC per GPU.
-func hgx() collectives.Layout {
-	return collectives.Layout{Nodes: 16, PerNode: 8, Intra: collectives.Uniform(2e-6, 360), Cross: collectives.Uniform(6e-6, 45)}
+func hgx() schedule.Layout {
+	return schedule.Layout{Nodes: 16, PerNode: 8, Intra: schedule.Uniform(2e-6, 360), Cross: schedule.Uniform(6e-6, 45)}
 }
 
 // For large sizes, auto picks an algorithm that uses all NICs, for every operation.
 func TestAutoUsesEveryNIC(t *testing.T) {
 	l := hgx()
-	for _, op := range []collectives.Op{collectives.AllReduce, collectives.AllGather, collectives.ReduceScatter,
-		collectives.Broadcast, collectives.Reduce, collectives.AllToAll} {
+	for _, op := range []schedule.Op{schedule.AllReduce, schedule.AllGather, schedule.ReduceScatter,
+		schedule.Broadcast, schedule.Reduce, schedule.AllToAll} {
 		for _, bytes := range []int64{64 << 20, 1 << 30, 16 << 30} {
-			c := chooseByModel(l, op, 1, bytes, 512<<10, collectives.Algorithms(op), "")
-			if !collectives.Straight(op, c.algorithm, l.Nodes, l.PerNode) || c.runnerUp == nil {
+			c := chooseByModel(l, op, 1, bytes, 512<<10, schedule.Algorithms(op), "")
+			if !schedule.IsRailLocal(op, c.algorithm, l.Nodes, l.PerNode) || c.runnerUp == nil {
 				t.Errorf("%s of %d B: %s, then %+v", op, bytes, c.algorithm, c.runnerUp)
 			}
 		}
 	}
-	if c := chooseByModel(l, collectives.AllReduce, 1, 8, 512<<10, collectives.Algorithms(collectives.AllReduce),
+	if c := chooseByModel(l, schedule.AllReduce, 1, 8, 512<<10, schedule.Algorithms(schedule.AllReduce),
 		""); c.algorithm == "ring" || c.algorithm == "hierarchical" {
 		t.Errorf("8 B go by %s", c.algorithm)
 	}
@@ -39,32 +39,32 @@ func TestAutoUsesEveryNIC(t *testing.T) {
 
 // NCCL_CROSS_NIC=0 leaves only rail-aligned algorithms, and the error explains if there is none.
 func TestCrossNICIsKept(t *testing.T) {
-	req := func(op collectives.Op, cross string, algorithms ...string) *Request {
-		return &Request{Ops: []collectives.Op{op}, Algorithms: algorithms, Scopes: []string{"global"},
+	req := func(op schedule.Op, cross string, algorithms ...string) *Request {
+		return &Request{Ops: []schedule.Op{op}, Algorithms: algorithms, Scopes: []string{"global"},
 			Sizes: []int64{1 << 20}, InPlace: []bool{false},
 			Settings: map[string]string{"NCCL_CROSS_NIC": cross, "NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}
 	}
-	cases, _, err := req(collectives.AllReduce, "0", "auto").Cases(nodes(2, 2, 2))
+	cases, _, err := req(schedule.AllReduce, "0", "auto").Cases(nodes(2, 2, 2))
 	if err != nil || !slices.Equal(cases[0].candidates, []string{"tree", "doubling", "hierarchical", "hier-halving"}) {
 		t.Errorf("%v, %v", cases, err)
 	}
-	if _, _, err = req(collectives.Gather, "0", "auto").Cases(nodes(2, 2)); err == nil ||
+	if _, _, err = req(schedule.Gather, "0", "auto").Cases(nodes(2, 2)); err == nil ||
 		!strings.Contains(err.Error(), "gather needs traffic between rails, but NCCL_CROSS_NIC is 0") {
 		t.Error(err)
 	}
-	if cases, _, err = req(collectives.AllGather, "0", "ring").Cases(nodes(2, 2)); err != nil || len(cases[0].params.Rails) != 2 {
+	if cases, _, err = req(schedule.AllGather, "0", "ring").Cases(nodes(2, 2)); err != nil || len(cases[0].params.Rails) != 2 {
 		t.Errorf("rings through an even number of nodes stay on their rails: %v, %v", cases, err)
 	}
-	if _, _, err = req(collectives.AllGather, "0", "ring").Cases(nodes(2, 2, 2)); err == nil ||
+	if _, _, err = req(schedule.AllGather, "0", "ring").Cases(nodes(2, 2, 2)); err == nil ||
 		!strings.Contains(err.Error(), "use hierarchical or hier-halving") {
 		t.Error(err)
 	}
 	for _, cross := range []string{"", "1", "2"} {
-		if _, _, err = req(collectives.Gather, cross, "auto").Cases(nodes(2, 2)); err != nil {
+		if _, _, err = req(schedule.Gather, cross, "auto").Cases(nodes(2, 2)); err != nil {
 			t.Errorf("NCCL_CROSS_NIC=%s: %v", cross, err)
 		}
 	}
-	if _, _, err = req(collectives.Gather, "0", "auto").Cases(nodes(1, 1)); err != nil {
+	if _, _, err = req(schedule.Gather, "0", "auto").Cases(nodes(1, 1)); err != nil {
 		t.Errorf("one rank a node crosses nothing: %v", err)
 	}
 }
@@ -72,7 +72,7 @@ func TestCrossNICIsKept(t *testing.T) {
 // A resumed run keeps auto's earlier choice, and does not repeat a stored case even if auto would now choose
 // differently.
 func TestResumedRunsKeepTheirChoices(t *testing.T) {
-	r := &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"auto"},
+	r := &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"auto"},
 		Scopes: []string{"global"}, Sizes: []int64{1 << 20}, InPlace: []bool{false},
 		Settings: map[string]string{"NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}
 	ns := nodes(2, 2)
@@ -105,7 +105,7 @@ func TestTwoRanksByLink(t *testing.T) {
 		{Bench{gpu: true}, 8 << 20, "", "oneshot"}, {Bench{gpu: true}, 16 << 20, "", "ring"},
 	} {
 		x.s.Nodes, x.s.req = nodes(1, 1),
-			&Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"auto"}, Scopes: []string{"cross"},
+			&Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"auto"}, Scopes: []string{"cross"},
 				Sizes: []int64{x.bytes}, InPlace: []bool{false},
 				Settings: map[string]string{"NCCL_ALGO": x.allowed, "NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}
 		cases, _, err := x.s.req.Cases(x.s.Nodes)
@@ -123,9 +123,9 @@ func TestTwoRanksByLink(t *testing.T) {
 func BenchmarkChoose(b *testing.B) {
 	l := hgx()
 	l.Nodes = 2000
-	names := collectives.Algorithms(collectives.AllReduce)
+	names := schedule.Algorithms(schedule.AllReduce)
 	for b.Loop() {
-		chooseByModel(l, collectives.AllReduce, 1, 1<<30, 512<<10, names, "")
+		chooseByModel(l, schedule.AllReduce, 1, 1<<30, 512<<10, names, "")
 	}
 }
 
@@ -149,9 +149,9 @@ func TestIsolatedRails(t *testing.T) {
 	s := &Bench{railsIsolated: isolatedRails([]launch.OpenReply{node("10.0.0.0/24", "10.0.1.0/24"), node("10.0.0.0/24", "10.0.1.0/24")})}
 	s.req = &Request{Algorithms: []string{"auto"}, Scopes: []string{"intra", "cross", "global"}, Sizes: []int64{1 << 20},
 		InPlace: []bool{false}, Settings: map[string]string{"NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}
-	for op, want := range map[collectives.Op]string{collectives.AllToAll: "",
-		collectives.Scatter: "the networks of mlx5_0:1 (10.0.0.0/24) and mlx5_1:1 (10.0.1.0/24) are not connected"} {
-		s.req.Ops = []collectives.Op{op}
+	for op, want := range map[schedule.Op]string{schedule.AllToAll: "",
+		schedule.Scatter: "the networks of mlx5_0:1 (10.0.0.0/24) and mlx5_1:1 (10.0.1.0/24) are not connected"} {
+		s.req.Ops = []schedule.Op{op}
 		cases, _, err := s.req.Cases(nodes(2, 2))
 		if err != nil {
 			t.Fatal(err)
@@ -174,7 +174,7 @@ func resolveOnGPUs(t *testing.T, algorithm string, islands []int, stored []recor
 		t.Fatal(err)
 	}
 	nodes := []launch.Node{{Host: "a", Ranks: 4}}
-	req := &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{algorithm}, Scopes: []string{record.IntraScope},
+	req := &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{algorithm}, Scopes: []string{record.IntraScope},
 		Sizes: []int64{64 << 20}, Dtype: reduce.Float, InPlace: []bool{false}, Settings: values}
 	if stored != nil {
 		if err := req.CheckSameSetup(stored, nodes); err != nil {

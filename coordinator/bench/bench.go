@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
@@ -55,7 +55,7 @@ type Bench struct {
 	inventoried   bool // a result has the inventory
 	named         bool // see takeHostNames
 	machine       Machine
-	fabric        collectives.Fabric
+	fabric        schedule.Fabric
 	mixedSharing  bool          // only some nodes share a machine, so no limit is known
 	verbs         *record.Verbs // set if nodes use RDMA; nil: TCP
 	bundles       bundles

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
@@ -111,7 +111,7 @@ func TestPairsFindSecondPort(t *testing.T) {
 		r := record.Result{
 			Scope: pairs.Scope, Run: "r", Hosts: []string{"na", "nb", "nc", "nd"}, Pairs: c.pairs, Bytes: c.bytes, Verbs: s.verbsOf(c),
 		}
-		if c.op == collectives.Broadcast {
+		if c.op == schedule.Broadcast {
 			r.Root = new(c.params.Root)
 		}
 		for _, group := range c.groups {

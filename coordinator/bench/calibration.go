@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -340,15 +340,15 @@ func slowestNodeRate(nodes []launch.OpenReply, ports func(launch.RDMA) []launch.
 // fabricOf returns the simple model that predictions use. Half of the memory traffic is payload, and the ranks of a
 // machine share its memory and loopback evenly. The latencies are those of busbw's links on an idle machine
 // (make bench-peers).
-func fabricOf(m Machine, nodes, ranks int) (f collectives.Fabric) {
+func fabricOf(m Machine, nodes, ranks int) (f schedule.Fabric) {
 	if m.Memory == 0 || (m.Wire == 0 && nodes > 1) {
 		return f
 	}
-	f.Intra = collectives.Uniform(300e-9, m.Memory/2/float64(ranks))
+	f.Intra = schedule.Uniform(300e-9, m.Memory/2/float64(ranks))
 	wire := max(m.Wire, 1) / float64(ranks*nodes)
 	if nodes > 1 && m.Shared < nodes { // each node has its own NIC
 		wire = m.Wire / float64(nodes)
 	}
-	f.Cross = collectives.Uniform(6e-6, wire)
+	f.Cross = schedule.Uniform(6e-6, wire)
 	return f
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
@@ -18,7 +18,7 @@ import (
 // Case describes one measurement, which becomes one Result.
 type Case struct {
 	scope        string
-	op           collectives.Op
+	op           schedule.Op
 	algo         string // the algorithm that runs; never "auto"
 	nccl         bool   // runs on NCCL, which chooses its own algorithm
 	register     string // with nccl: one of launch.RegisterModes; "" means RegisterNone
@@ -43,7 +43,7 @@ type Case struct {
 	pairPorts *record.PairPorts // in pair tests
 	logged    *record.Logged    // in a workload
 
-	params collectives.Params
+	params schedule.Params
 	pieces int
 	// candidates are the algorithms that auto may choose; runnerUp is its second choice.
 	candidates []string
@@ -163,10 +163,10 @@ func (r *Request) HasPeers(nodes []launch.Node) bool {
 }
 
 // firstCase returns a case of an operation that still lacks its algorithm and size.
-func (r *Request) firstCase(g grouping, op collectives.Op, nodes []launch.Node) Case {
+func (r *Request) firstCase(g grouping, op schedule.Op, nodes []launch.Node) Case {
 	c := Case{scope: g.scope, op: op, dtype: r.Dtype, redop: r.Redop, groups: g.groups, mayBeEmpty: r.EmptyRows}
 	c.split, c.customGroups, c.unlike, c.offRail = g.split, g.split != nil, g.unlike, g.offRail
-	c.params = collectives.Params{Ranks: len(g.groups[0]), Root: r.Root, Channels: r.env().MinCTAs}
+	c.params = schedule.Params{Ranks: len(g.groups[0]), Root: r.Root, Channels: r.env().MinCTAs}
 	c.params.Nodes = nodesOf(g.groups[0], nodes)
 	for _, group := range g.smaller {
 		c.smaller = append(c.smaller, nodesOf(group, nodes))
@@ -222,14 +222,14 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 	}
 	candidates := allowed
 	if candidates == nil {
-		candidates = collectives.Algorithms(op)
+		candidates = schedule.Algorithms(op)
 	}
 	crossing := r.crossRailForbidden(like)
 	ran := 0
 	for _, name := range r.Algorithms {
 		algo := name
 		if name != record.AutoAlgorithm {
-			if algo, err = collectives.Resolve(op, name); err != nil {
+			if algo, err = schedule.Resolve(op, name); err != nil {
 				notes = append(notes, err.Error())
 				continue
 			}
@@ -277,16 +277,16 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 // piecesOf returns how many pieces the case's blocks have, in host or GPU memory.
 func (r *Request) piecesOf(c Case, gpu bool) int {
 	c.params.OnDevices = gpu && !r.ReleasedSchedules
-	return max(c.params.Channels, collectives.Pieces(c.op, c.algo, c.params, c.size(), r.chunkBytes(gpu)))
+	return max(c.params.Channels, schedule.Pieces(c.op, c.algo, c.params, c.size(), r.chunkBytes(gpu)))
 }
 
 // chunkBytes returns the largest message of ring and tree algorithms.
 func (r *Request) chunkBytes(gpu bool) int64 { return int64(r.env().BuffSizeFor(gpu)) / 8 }
 
-// defaultAlgorithm returns the choice of collectives.Auto if NCCL_ALGO allows it, otherwise the first allowed
+// defaultAlgorithm returns the choice of schedule.Auto if NCCL_ALGO allows it, otherwise the first allowed
 // algorithm.
-func defaultAlgorithm(op collectives.Op, p collectives.Params, size int64, local bool, allowed []string) string {
-	a := collectives.Auto(op, p, size, local)
+func defaultAlgorithm(op schedule.Op, p schedule.Params, size int64, local bool, allowed []string) string {
+	a := schedule.Auto(op, p, size, local)
 	if allowed == nil || slices.Contains(allowed, a) {
 		return a
 	}
@@ -309,7 +309,7 @@ func (c Case) countFor(ranks int) int64 {
 
 // elementCount converts a size in bytes to elements. Operations with one block per rank round each block down to a
 // multiple of 16 bytes, as nccl-tests has done since 2.13.12.
-func elementCount(op collectives.Op, bytes, elem, n int64) int64 {
+func elementCount(op schedule.Op, bytes, elem, n int64) int64 {
 	if !op.Blocked() {
 		return bytes / elem
 	}
@@ -320,7 +320,7 @@ func elementCount(op collectives.Op, bytes, elem, n int64) int64 {
 	return block / elem * n
 }
 
-func minBytes(op collectives.Op, d reduce.Dtype, n int) int {
+func minBytes(op schedule.Op, d reduce.Dtype, n int) int {
 	if op.Blocked() {
 		return n * d.Size()
 	}
@@ -332,8 +332,8 @@ func isAlgorithm(name string) bool { return slices.Contains(Algorithms(), name) 
 // Algorithms returns the names of the algorithms of all operations, without duplicates.
 func Algorithms() []string {
 	var all []string
-	for _, op := range collectives.Ops() {
-		all = textfmt.AppendUnique(all, collectives.Algorithms(op)...)
+	for _, op := range schedule.Ops() {
+		all = textfmt.AppendUnique(all, schedule.Algorithms(op)...)
 	}
 	return all
 }
@@ -343,7 +343,7 @@ const BlockScope = record.BlockScope
 
 // BlockCase returns a case that runs op on all ranks of each block of k consecutive nodes, on all blocks at once.
 // Leftover nodes stay idle. With k = 1 the scope is intra; with a single block it is global.
-func (r *Request) BlockCase(nodes []launch.Node, k int, op collectives.Op, bytes int64) (Case, error) {
+func (r *Request) BlockCase(nodes []launch.Node, k int, op schedule.Op, bytes int64) (Case, error) {
 	if k < 1 || k > len(nodes) {
 		return Case{}, fmt.Errorf("cannot form blocks of %d nodes from %d", k, len(nodes))
 	}
@@ -356,7 +356,7 @@ func (r *Request) BlockCase(nodes []launch.Node, k int, op collectives.Op, bytes
 
 // CaseOfBlocks is BlockCase for any disjoint blocks of one size, each of ascending indices in nodes. Blocks of one
 // node must include all nodes.
-func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op collectives.Op, bytes int64) (Case, error) {
+func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op schedule.Op, bytes int64) (Case, error) {
 	c := Case{scope: BlockScope, op: op, auto: !r.OnNCCL(), nccl: r.OnNCCL(), bytes: bytes, customGroups: true}
 	c.dtype, c.redop = r.Dtype, r.Redop
 	k := len(blocks[0])
@@ -384,7 +384,7 @@ func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op collectiv
 		c.groups = append(c.groups, group)
 	}
 	n := k * per
-	c.params = collectives.Params{Ranks: n, Nodes: make([]int, n), Channels: r.env().MinCTAs}
+	c.params = schedule.Params{Ranks: n, Nodes: make([]int, n), Channels: r.env().MinCTAs}
 	for i := range n {
 		c.params.Nodes[i] = i / per
 	}
@@ -399,7 +399,7 @@ func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op collectiv
 	}
 	c.candidates = allowed
 	if allowed == nil {
-		c.candidates = collectives.Algorithms(op)
+		c.candidates = schedule.Algorithms(op)
 	}
 	if why := r.crossRailForbidden(c); why != nil {
 		if c.candidates, err = c.keepOnRails(c.candidates, why); err != nil {
@@ -424,12 +424,12 @@ const (
 
 // PairCase returns a case that tests disjoint pairs at once, with bytes in each active direction.
 func (r *Request) PairCase(nodes []launch.Node, pairs []record.Pair, d Direction, bytes int64) (Case, error) {
-	c := Case{scope: launch.PairScope, op: collectives.Broadcast, auto: true, bytes: bytes, customGroups: true, pairs: pairs}
+	c := Case{scope: launch.PairScope, op: schedule.Broadcast, auto: true, bytes: bytes, customGroups: true, pairs: pairs}
 	c.dtype, c.redop = r.Dtype, r.Redop
 	root := 0
 	switch d {
 	case Both:
-		c.op = collectives.SendRecv
+		c.op = schedule.SendRecv
 	case Reverse:
 		root = 1
 	}
@@ -452,9 +452,9 @@ func (r *Request) PairCase(nodes []launch.Node, pairs []record.Pair, d Direction
 	if c.count == 0 {
 		return c, fmt.Errorf("a pair test of %d B: needs at least one element of %s", bytes, r.Dtype)
 	}
-	c.params = collectives.Params{Ranks: 2, Root: root, Nodes: []int{pairs[0].A, pairs[0].B}, Channels: r.env().MinCTAs}
+	c.params = schedule.Params{Ranks: 2, Root: root, Nodes: []int{pairs[0].A, pairs[0].B}, Channels: r.env().MinCTAs}
 	size := c.count * int64(r.Dtype.Size())
-	c.algo = collectives.Auto(c.op, c.params, size, false)
+	c.algo = schedule.Auto(c.op, c.params, size, false)
 	c.pieces = r.piecesOf(c, false)
 	return c, nil
 }

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 )
@@ -48,7 +48,7 @@ func TestGroups(t *testing.T) {
 // request returns a valid request.
 func request() *Request {
 	v, _, _ := settings.Parse(nil)
-	return &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"},
+	return &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"ring"},
 		Scopes: launch.Scopes(), Sizes: []int64{1024},
 		Dtype: reduce.Float, InPlace: []bool{false}, Warmup: -1, Aggregate: 1, Checks: 1,
 		Mode: launch.Barrier, Time: time.Millisecond, Settings: v}
@@ -73,12 +73,12 @@ func TestCasesLeaveOutWithReason(t *testing.T) {
 
 func TestCasesRefuse(t *testing.T) {
 	r := request()
-	r.Ops, r.Root = []collectives.Op{collectives.Broadcast}, 2
+	r.Ops, r.Root = []schedule.Op{schedule.Broadcast}, 2
 	if _, _, err := r.Cases(nodes(2, 2)); err == nil || !strings.Contains(err.Error(), "root 2") {
 		t.Errorf("root outside a group: %v", err)
 	}
 	r = request()
-	r.Ops, r.Algorithms = []collectives.Op{collectives.AllToAll}, []string{"tree"}
+	r.Ops, r.Algorithms = []schedule.Op{schedule.AllToAll}, []string{"tree"}
 	if _, _, err := r.Cases(nodes(2, 2)); err == nil || !strings.Contains(err.Error(), "alltoall has no") {
 		t.Errorf("an algorithm that no operation has: %v", err)
 	}
@@ -91,13 +91,13 @@ func TestCasesRefuse(t *testing.T) {
 
 func TestCountRoundsBlocks(t *testing.T) {
 	for _, c := range []struct {
-		op             collectives.Op
+		op             schedule.Op
 		bytes, n, want int64
 	}{
-		{collectives.AllReduce, 10, 4, 2},
-		{collectives.AllGather, 1000, 3, 3 * 80}, // 333 B per rank → 320 B
-		{collectives.AllGather, 32, 4, 8},        // 8 B per rank: blocks below 16 B are not rounded
-		{collectives.AllGather, 8, 4, 0},
+		{schedule.AllReduce, 10, 4, 2},
+		{schedule.AllGather, 1000, 3, 3 * 80}, // 333 B per rank → 320 B
+		{schedule.AllGather, 32, 4, 8},        // 8 B per rank: blocks below 16 B are not rounded
+		{schedule.AllGather, 8, 4, 0},
 	} {
 		if got := elementCount(c.op, c.bytes, 4, c.n); got != c.want {
 			t.Errorf("%s %d B, %d ranks: %d elements, want %d", c.op, c.bytes, c.n, got, c.want)
@@ -108,19 +108,19 @@ func TestCountRoundsBlocks(t *testing.T) {
 func TestBound(t *testing.T) {
 	m := Machine{Memory: 40, Wire: 6, WireName: "loopback stream", Shared: 2}
 	// intra: two groups of two ranks share 40 GB/s. Each moves 4·S, so 8·S in total: 0.2 s for 1 GB, busbw 5.
-	name, _, g, ok := m.Bound(collectives.AllReduce, 2, 1, 2, 2)
+	name, _, g, ok := m.Bound(schedule.AllReduce, 2, 1, 2, 2)
 	if !ok || name != "memory bandwidth" || math.Abs(g-5) > 1e-9 {
 		t.Errorf("intra: %s %v %v", name, g, ok)
 	}
 	// cross: two groups move 2·S each between the nodes: 4/6 s, busbw 1.5.
-	name, _, g, ok = m.Bound(collectives.AllReduce, 2, 2, 2, 2)
+	name, _, g, ok = m.Bound(schedule.AllReduce, 2, 2, 2, 2)
 	if !ok || name != "loopback stream" || math.Abs(g-1.5) > 1e-9 {
 		t.Errorf("cross: %s %v %v", name, g, ok)
 	}
-	if _, _, _, ok := (Machine{Memory: 40}).Bound(collectives.AllReduce, 2, 2, 1, 2); ok {
+	if _, _, _, ok := (Machine{Memory: 40}).Bound(schedule.AllReduce, 2, 2, 1, 2); ok {
 		t.Error("an unknown wire gave a limit")
 	}
-	if _, _, _, ok := m.Bound(collectives.AllReduce, 1, 1, 1, 1); ok {
+	if _, _, _, ok := m.Bound(schedule.AllReduce, 1, 1, 1, 1); ok {
 		t.Error("one rank has a limit")
 	}
 }
@@ -147,7 +147,7 @@ func TestMedianSkew(t *testing.T) {
 func TestBlockCaseCandidates(t *testing.T) {
 	r := &Request{Algorithms: []string{"auto"}, Settings: map[string]string{"NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}
 	ns := nodes(8, 8, 8, 8)
-	for _, op := range []collectives.Op{collectives.AllReduce, collectives.AllGather, collectives.Broadcast} {
+	for _, op := range []schedule.Op{schedule.AllReduce, schedule.AllGather, schedule.Broadcast} {
 		c, err := r.BlockCase(ns, 2, op, 64<<20)
 		if err != nil {
 			t.Fatal(err)
@@ -157,7 +157,7 @@ func TestBlockCaseCandidates(t *testing.T) {
 		}
 	}
 	r.Settings["NCCL_CROSS_NIC"] = "0"
-	c, err := r.BlockCase(ns, 3, collectives.AllReduce, 64<<20) // rings through an odd number of nodes cross rails
+	c, err := r.BlockCase(ns, 3, schedule.AllReduce, 64<<20) // rings through an odd number of nodes cross rails
 	if err != nil || c.algo == "ring" || slices.Contains(c.candidates, "ring") {
 		t.Errorf("across rails: %s of %v, %v", c.algo, c.candidates, err)
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
@@ -20,13 +20,13 @@ import (
 // The tightest one is reported as the limit. S is the size of the collective in bytes.
 
 // memoryBytes returns the minimum memory traffic of a group of n ranks, in units of S.
-func memoryBytes(op collectives.Op, n int) float64 {
+func memoryBytes(op schedule.Op, n int) float64 {
 	f := float64(n)
 	switch op {
-	case collectives.AllReduce, collectives.AllToAll, collectives.SendRecv:
+	case schedule.AllReduce, schedule.AllToAll, schedule.SendRecv:
 		return 2 * f
-	case collectives.Broadcast, collectives.Scatter, collectives.Gather:
-		if op == collectives.Broadcast {
+	case schedule.Broadcast, schedule.Scatter, schedule.Gather:
+		if op == schedule.Broadcast {
 			return f // one read, n−1 writes
 		}
 		return 2
@@ -55,7 +55,7 @@ type Machine struct {
 
 // Bound returns the limit of busbw in GB/s per rank, with its name and source. A group has n ranks on k nodes, and
 // groups of them run at once on a cluster of nodes. ok is false if the limit is unknown or n is 1.
-func (m Machine) Bound(op collectives.Op, n, k, groups, nodes int) (name, how string, gbps float64, ok bool) {
+func (m Machine) Bound(op schedule.Op, n, k, groups, nodes int) (name, how string, gbps float64, ok bool) {
 	factor, ok := op.BusFactor(n)
 	if !ok {
 		return "", "", 0, false

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 )
@@ -20,21 +20,21 @@ func TestBoundOfGPUs(t *testing.T) {
 	m := Machine{Memory: 8 * 3000, MemoryHow: "m", Wire: 2 * 400, WireName: "NIC line rate", Peer: 450, PeerName: "NVLink", Shared: 1}
 	for _, tc := range []struct {
 		what                string
-		op                  collectives.Op
+		op                  schedule.Op
 		n, k, groups, nodes int
 		name                string
 		gbps                float64
 	}{
-		{"intra", collectives.AllReduce, 8, 1, 2, 2, "NVLink", 450},
-		{"intra broadcast", collectives.Broadcast, 8, 1, 2, 2, "NVLink", 450},
-		{"intra alltoall", collectives.AllToAll, 8, 1, 2, 2, "NVLink", 450},
-		{"cross: one GPU of each node, eight groups", collectives.AllReduce, 2, 2, 8, 2, "NIC line rate", 50},
-		{"cross broadcast: one node sends all", collectives.Broadcast, 2, 2, 8, 2, "NIC line rate", 50},
-		{"cross gather: one node receives from all", collectives.Gather, 4, 4, 8, 4, "NIC line rate", 25},
+		{"intra", schedule.AllReduce, 8, 1, 2, 2, "NVLink", 450},
+		{"intra broadcast", schedule.Broadcast, 8, 1, 2, 2, "NVLink", 450},
+		{"intra alltoall", schedule.AllToAll, 8, 1, 2, 2, "NVLink", 450},
+		{"cross: one GPU of each node, eight groups", schedule.AllReduce, 2, 2, 8, 2, "NIC line rate", 50},
+		{"cross broadcast: one node sends all", schedule.Broadcast, 2, 2, 8, 2, "NIC line rate", 50},
+		{"cross gather: one node receives from all", schedule.Gather, 4, 4, 8, 4, "NIC line rate", 25},
 		// A tree on two nodes sends the buffer across once, which allows 15/8 of 400. NVLink plus a rank's share of
 		// the NICs allow only 500.
-		{"global", collectives.AllReduce, 16, 2, 1, 2, "NVLink", 500},
-		{"global all_gather", collectives.AllGather, 16, 2, 1, 2, "NVLink", 500},
+		{"global", schedule.AllReduce, 16, 2, 1, 2, "NVLink", 500},
+		{"global all_gather", schedule.AllGather, 16, 2, 1, 2, "NVLink", 500},
 	} {
 		name, _, gbps, ok := m.Bound(tc.op, tc.n, tc.k, tc.groups, tc.nodes)
 		if !ok || name != tc.name || math.Abs(gbps-tc.gbps) > 1e-9*tc.gbps {
@@ -42,11 +42,11 @@ func TestBoundOfGPUs(t *testing.T) {
 		}
 	}
 	m.Wire = 2 * 25 // one slow NIC per node
-	if name, _, gbps, _ := m.Bound(collectives.AllReduce, 16, 2, 1, 2); name != "NIC line rate" || math.Abs(gbps-25*15.0/8) > 1e-9 {
+	if name, _, gbps, _ := m.Bound(schedule.AllReduce, 16, 2, 1, 2); name != "NIC line rate" || math.Abs(gbps-25*15.0/8) > 1e-9 {
 		t.Errorf("slow adapters: %s %g", name, gbps)
 	}
 	m.Memory = 100 // slow memory
-	if name, _, _, _ := m.Bound(collectives.AllReduce, 8, 1, 2, 2); name != "memory bandwidth" {
+	if name, _, _, _ := m.Bound(schedule.AllReduce, 8, 1, 2, 2); name != "memory bandwidth" {
 		t.Errorf("narrow memory: %s", name)
 	}
 }
@@ -137,7 +137,7 @@ func (m *loopbackRates) Do(_ context.Context, kind string, body func(int) any, _
 
 // A limit that a result exceeds is measured again and the higher value is kept. If that does not help, it stops.
 func TestRemeasureLimits(t *testing.T) {
-	c := Case{op: collectives.AllReduce, groups: [][]int{{0, 1}}, params: collectives.Params{Ranks: 2, Nodes: []int{0, 1}}}
+	c := Case{op: schedule.AllReduce, groups: [][]int{{0, 1}}, params: schedule.Params{Ranks: 2, Nodes: []int{0, 1}}}
 	for _, tc := range []struct {
 		gbps  []float64
 		bus   float64

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
@@ -39,8 +39,8 @@ func TestLineRateOfACollective(t *testing.T) {
 		b.setWireLimit(nodes, nil)
 		b.setNCCLWireLimit(nodes)
 		r := record.Result{Op: "all_reduce", Scope: record.CrossScope, Ranks: 2, Nodes: 2, Groups: 2}
-		r.Limit = b.limitOf(Case{op: collectives.AllReduce, nccl: c.nccl, groups: [][]int{{0, 2}, {1, 3}},
-			params: collectives.Params{Nodes: []int{0, 1}}})
+		r.Limit = b.limitOf(Case{op: schedule.AllReduce, nccl: c.nccl, groups: [][]int{{0, 2}, {1, 3}},
+			params: schedule.Params{Nodes: []int{0, 1}}})
 		if math.Abs(r.Ceiling().GBps-c.line) > 1e-9 || math.Abs(r.Limit.GBps-c.limit) > 1e-9 {
 			t.Errorf("%s: ceiling %g and limit %g GB/s, expected %g and %g", name, r.Ceiling().GBps, r.Limit.GBps, c.line, c.limit)
 		}
@@ -82,8 +82,8 @@ func TestSendRecvHasThePortOfOneRank(t *testing.T) {
 		b.setNCCLWireLimit(nodes)
 		for _, nccl := range []bool{false, true} {
 			r := record.Result{Op: "sendrecv", Scope: record.GlobalScope, Ranks: 4, Nodes: 2, Groups: 1}
-			r.Limit = b.limitOf(Case{op: collectives.SendRecv, nccl: nccl, groups: [][]int{{0, 1, 2, 3}},
-				params: collectives.Params{Nodes: []int{0, 0, 1, 1}}})
+			r.Limit = b.limitOf(Case{op: schedule.SendRecv, nccl: nccl, groups: [][]int{{0, 1, 2, 3}},
+				params: schedule.Params{Nodes: []int{0, 0, 1, 1}}})
 			if got := r.Ceiling(); math.Abs(got.GBps-edrPayload) > 1e-9 || !got.Line.OneRank {
 				t.Errorf("%s, NCCL %t: %g GB/s, expected %g for one rank", name, nccl, got.GBps, edrPayload)
 			}

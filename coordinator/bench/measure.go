@@ -9,8 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/schedule"
+	"busbw/collectives/sim"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -373,10 +374,10 @@ func (b *Bench) analyze(c Case, res *record.Result) error {
 
 // verifyAndPredict checks that a case's schedule is correct, and returns it with its predicted time on the
 // measured machine, or nil if there is no basis for one. Sizes with the same schedule are verified once.
-func (b *Bench) verifyAndPredict(c Case) (collectives.Schedule, *float64, error) {
+func (b *Bench) verifyAndPredict(c Case) (schedule.Schedule, *float64, error) {
 	p := c.params
 	p.Pieces = c.pieces
-	sched, err := collectives.New(c.op, c.algo, p)
+	sched, err := schedule.New(c.op, c.algo, p)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -385,7 +386,7 @@ func (b *Bench) verifyAndPredict(c Case) (collectives.Schedule, *float64, error)
 	}
 	key := fmt.Sprint(c.op, c.algo, p)
 	if !b.proved[key] {
-		if err := collectives.Check(c.op, sched, p.Root); err != nil {
+		if err := sim.Check(c.op, sched, p.Root); err != nil {
 			return nil, nil, fmt.Errorf("the schedule is wrong: %w", err)
 		}
 		if b.proved == nil {
@@ -401,7 +402,7 @@ func (b *Bench) verifyAndPredict(c Case) (collectives.Schedule, *float64, error)
 	if l, ok := b.measuredLayout(c); ok {
 		f = l.Fabric()
 	}
-	t, err := collectives.Simulate(c.op, sched, c.count*int64(c.dtype.Size()), f)
+	t, err := sim.Simulate(c.op, sched, c.count*int64(c.dtype.Size()), f)
 	if err != nil {
 		return nil, nil, err
 	}

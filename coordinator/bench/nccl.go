@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -51,7 +51,7 @@ func (b *Bench) prepareOnNCCL(ctx context.Context, c Case, body launch.CaseBody,
 // ncclUniqueIDs returns an ncclUniqueId for each group of a case, created by the node of the group's first rank.
 // The IDs are reused until the groups change. sendrecv has communicators of its own (nccl.Use).
 func (b *Bench) ncclUniqueIDs(ctx context.Context, c Case) ([][]byte, error) {
-	key := fmt.Sprint(c.groups, c.op == collectives.SendRecv)
+	key := fmt.Sprint(c.groups, c.op == schedule.SendRecv)
 	if b.ncclKey == key {
 		return b.ncclIDs, nil
 	}

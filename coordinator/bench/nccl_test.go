@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
@@ -25,8 +25,8 @@ func TestLimitOfNCCL(t *testing.T) {
 	port := func(name string) launch.Rail { return rail(name, "InfiniBand", 0, 50) }
 	ports := launch.RDMA{Ports: []launch.Rail{port("a:1"), port("b:1")}}
 	s.setNCCLWireLimit([]launch.OpenReply{{RDMA: ports}, {RDMA: ports}})
-	c := Case{op: collectives.AllReduce, scope: "cross", nccl: true, groups: [][]int{{0, 1}},
-		params: collectives.Params{Nodes: []int{0, 1}}}
+	c := Case{op: schedule.AllReduce, scope: "cross", nccl: true, groups: [][]int{{0, 1}},
+		params: schedule.Params{Nodes: []int{0, 1}}}
 	for ways, want := range map[string]float64{
 		"NET/IB/0/GDRDMA × 2, NET/IB/1 × 2, P2P/CUMEM × 4": 100,
 		"NET/IB/0 × 2, P2P/MNNVL × 4":                      0, // some nodes share an NVLink fabric
@@ -79,7 +79,7 @@ func TestLimitOfNCCLOnSockets(t *testing.T) {
 		if err := s.collectCounters(t.Context(), Case{}, &res); err != nil {
 			t.Fatal(err)
 		}
-		s.setSocketLimit(Case{op: collectives.AllReduce, groups: [][]int{{0, 1}}, params: collectives.Params{Nodes: []int{0, 1}}}, &res)
+		s.setSocketLimit(Case{op: schedule.AllReduce, groups: [][]int{{0, 1}}, params: schedule.Params{Nodes: []int{0, 1}}}, &res)
 		if (res.Limit != nil) != (c.want > 0) || res.Limit != nil && math.Abs(res.Limit.GBps-c.want) > 1e-9 {
 			t.Errorf("%s: limit %v, expected %g GB/s", name, res.Limit, c.want)
 		}
@@ -114,7 +114,7 @@ func TestLimitOfAPairOnSockets(t *testing.T) {
 // A setting that only NCCL supports does not stop the native engine.
 func TestBesideNCCL(t *testing.T) {
 	env := map[string]string{"NCCL_ALGO": "NVLS", "NCCL_BUFFSIZE": "4096", "NCCL_SHM_DISABLE": "1", "NCCL_PROTO": "LL"}
-	values, notes, err := settings.ForBothEngines(env, []collectives.Op{collectives.Broadcast, collectives.AllReduce})
+	values, notes, err := settings.ForBothEngines(env, []schedule.Op{schedule.Broadcast, schedule.AllReduce})
 	if err != nil || values["NCCL_ALGO"] != "" || values["NCCL_BUFFSIZE"] != "" || values["NCCL_SHM_DISABLE"] != "1" {
 		t.Errorf("%v, %v", values, err)
 	}
@@ -126,7 +126,7 @@ func TestBesideNCCL(t *testing.T) {
 		}
 	}
 	if values, _, err = settings.ForBothEngines(map[string]string{"NCCL_ALGO": "Ring,NVLS"},
-		[]collectives.Op{collectives.AllReduce}); err != nil || values["NCCL_ALGO"] != "Ring,NVLS" {
+		[]schedule.Op{schedule.AllReduce}); err != nil || values["NCCL_ALGO"] != "Ring,NVLS" {
 		t.Errorf("a list with one that it has: %v, %v", values["NCCL_ALGO"], err)
 	}
 }
@@ -143,7 +143,7 @@ func (p *timeoutRecorder) Do(_ context.Context, _ string, _ func(int) any, limit
 func TestNCCLInitTimeout(t *testing.T) {
 	for asked, want := range map[time.Duration]time.Duration{0: commandGrace + ncclInitTimeout,
 		10 * time.Minute: 10 * time.Minute, time.Second: time.Second} {
-		c := Case{op: collectives.AllReduce, nccl: true, groups: [][]int{{0, 1}}, params: collectives.Params{Nodes: []int{0, 1}}}
+		c := Case{op: schedule.AllReduce, nccl: true, groups: [][]int{{0, 1}}, params: schedule.Params{Nodes: []int{0, 1}}}
 		s, p := newTestBench(1, 1), &timeoutRecorder{}
 		s.session, s.ncclKey = p, fmt.Sprint(c.groups, false)
 		s.req.Timeout, s.req.NCCL = asked, map[string]string{"NCCL_MULTI_RANK_GPU_ENABLE": "1"}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
@@ -77,7 +76,7 @@ func (b *Bench) withRails(c Case) Case {
 
 // nicUse returns how many NICs a schedule uses in the direction that has the fewest. The first two nodes stand for all.
 // It is nil unless the group spans nodes and has several NICs on one.
-func (b *Bench) nicUse(c Case, sched collectives.Schedule) (use *record.NICUse) {
+func (b *Bench) nicUse(c Case, sched schedule.Schedule) (use *record.NICUse) {
 	nodeOf := c.params.Nodes
 	if b.opened == nil || !spansRails(c.params) {
 		return nil
@@ -93,7 +92,7 @@ func (b *Bench) nicUse(c Case, sched collectives.Schedule) (use *record.NICUse) 
 				if _, n := shape.Span(c.op, int(st.Chunk), c.count, c.dtype.Size()); n == 0 || nodeOf[st.Peer] == node {
 					continue
 				}
-				if st.Kind == collectives.Send {
+				if st.Kind == schedule.Send {
 					sending[nic] = true
 				} else {
 					receiving[nic] = true

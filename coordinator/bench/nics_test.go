@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 )
@@ -32,8 +32,8 @@ func benchOnNICs(t *testing.T, req *Request, nics ...[]int) (*Bench, Case) {
 	return s, cases[0]
 }
 
-func globalRequest(op collectives.Op, algorithm string, maxCTAs int) *Request {
-	return &Request{Ops: []collectives.Op{op}, Algorithms: []string{algorithm}, Scopes: []string{record.GlobalScope},
+func globalRequest(op schedule.Op, algorithm string, maxCTAs int) *Request {
+	return &Request{Ops: []schedule.Op{op}, Algorithms: []string{algorithm}, Scopes: []string{record.GlobalScope},
 		Sizes: []int64{64 << 20}, InPlace: []bool{false}, Settings: map[string]string{"NCCL_MAX_CTAS": fmt.Sprint(maxCTAs)}}
 }
 
@@ -62,7 +62,7 @@ func TestChannelForEachNIC(t *testing.T) {
 				node[i] = i % count
 			}
 		}
-		op := []collectives.Op{collectives.AllReduce, collectives.Broadcast, collectives.Reduce}[rng.IntN(3)]
+		op := []schedule.Op{schedule.AllReduce, schedule.Broadcast, schedule.Reduce}[rng.IntN(3)]
 		algorithm := []string{"ring", "tree"}[rng.IntN(2)]
 		s, c := benchOnNICs(t, globalRequest(op, algorithm, most), slices.Repeat([][]int{node}, 2+rng.IntN(3))...)
 		r, want := analyzed(t, s, c), min(count, most)
@@ -90,7 +90,7 @@ func TestWhenOneRingRemains(t *testing.T) {
 			""},
 		"resumed release": {[][]int{own, own}, []record.Result{{Engine: record.NativeEngine}}, 0, "the release that began this run"},
 	} {
-		req := globalRequest(collectives.AllReduce, "ring", 64)
+		req := globalRequest(schedule.AllReduce, "ring", 64)
 		req.AdoptRelease(x.stored)
 		s, c := benchOnNICs(t, req, x.nics...)
 		r := analyzed(t, s, c)

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
@@ -37,7 +37,7 @@ func TestRefineSeparatesGroups(t *testing.T) {
 		}
 		p.measure = func(_ context.Context, c Case) (record.Result, error) {
 			r := record.Result{Scope: pairs.Scope, Run: "r", Hosts: hosts, Pairs: c.pairs, Bytes: c.bytes}
-			if c.op == collectives.Broadcast {
+			if c.op == schedule.Broadcast {
 				r.Root = new(c.params.Root)
 			}
 			for _, x := range c.pairs {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
@@ -175,7 +175,7 @@ func (t *PairTester) cases(pairs []record.Pair, d Direction, bytes int64) ([]Cas
 	cases, err := t.bench.PairCases(t.req, pairs, d, bytes)
 	for i := range cases {
 		c := &cases[i]
-		c.inPlace = c.op == collectives.Broadcast // out of place, the root would copy its buffer while it is timed
+		c.inPlace = c.op == schedule.Broadcast // out of place, the root would copy its buffer while it is timed
 		if t.req.OnNCCL() {
 			c.nccl, c.auto = true, false
 		}

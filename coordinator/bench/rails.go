@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -76,7 +76,7 @@ func (r *Request) crossRailForbidden(c Case) error {
 }
 
 // spansRails reports whether a group has several nodes, and several ranks on one of them.
-func spansRails(p collectives.Params) bool {
+func spansRails(p schedule.Params) bool {
 	l, even := layoutOf(p)
 	return !even || l.Nodes > 1 && l.PerNode > 1
 }
@@ -104,12 +104,12 @@ func (c Case) keepOnRails(candidates []string, why error) (_ []string, err error
 
 // railAligned returns the candidates that send between nodes only to the same local rank. If there are none, the
 // error wraps why.
-func railAligned(op collectives.Op, p collectives.Params, candidates []string, why error) ([]string, error) {
+func railAligned(op schedule.Op, p schedule.Params, candidates []string, why error) ([]string, error) {
 	l, even := layoutOf(p)
 	crosses := func(name string) bool { return !even || !l.IsRailLocal(op, name) }
 	keep := slices.DeleteFunc(slices.Clone(candidates), crosses)
 	if len(keep) == 0 {
-		fit := slices.DeleteFunc(collectives.Algorithms(op), crosses)
+		fit := slices.DeleteFunc(schedule.Algorithms(op), crosses)
 		if len(fit) == 0 {
 			return nil, fmt.Errorf("%s needs traffic between rails, but %w", op, why)
 		}

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
@@ -19,7 +19,7 @@ import (
 type Request struct {
 	Verb               string // the busbw command
 	Planned            int    // total number of results of the run; 0: unknown
-	Ops                []collectives.Op
+	Ops                []schedule.Op
 	Algorithms         []string // names, or "auto"
 	Scopes             []string
 	Only               []Test  // if set, the other combinations of Ops and Scopes are left out
@@ -79,13 +79,13 @@ type Request struct {
 
 // A Test is an operation in a scope.
 type Test struct {
-	Op    collectives.Op
+	Op    schedule.Op
 	Scope string
 }
 
 // opsOf returns the operations to measure in a scope.
-func (r *Request) opsOf(scope string) []collectives.Op {
-	isLeftOut := func(op collectives.Op) bool { return r.Only != nil && !slices.Contains(r.Only, Test{op, scope}) }
+func (r *Request) opsOf(scope string) []schedule.Op {
+	isLeftOut := func(op schedule.Op) bool { return r.Only != nil && !slices.Contains(r.Only, Test{op, scope}) }
 	return slices.DeleteFunc(slices.Clone(r.Ops), isLeftOut)
 }
 

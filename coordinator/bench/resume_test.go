@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -94,7 +94,7 @@ func TestResumesOnlyWithTheSameRanks(t *testing.T) {
 func TestResumesEarlierTiming(t *testing.T) {
 	nodes := []launch.Node{{Host: "a", Ranks: 2}}
 	request := func(mode string, aggregate int) *Request {
-		return &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{"intra"},
+		return &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{"intra"},
 			Sizes: []int64{8, 64}, InPlace: []bool{false}, Planned: 2, Mode: mode, Aggregate: aggregate,
 			Engines: []string{record.NCCLEngine}}
 	}
@@ -140,7 +140,7 @@ func TestResumesEarlierTiming(t *testing.T) {
 func TestResumeKeepsTimingAndRows(t *testing.T) {
 	nodes := []launch.Node{{Host: "a", Ranks: 2}}
 	request := func(timesEach, emptyRows bool) *Request {
-		return &Request{Ops: []collectives.Op{collectives.AllGather}, Algorithms: []string{"auto"}, Scopes: []string{"global"},
+		return &Request{Ops: []schedule.Op{schedule.AllGather}, Algorithms: []string{"auto"}, Scopes: []string{"global"},
 			Sizes: []int64{4, 16, 64}, InPlace: []bool{false}, Mode: record.Pipelined, Aggregate: 1, Average: record.AverageMean,
 			Dtype: reduce.Float, Engines: []string{record.NCCLEngine}, TimesEach: timesEach, EmptyRows: emptyRows}
 	}

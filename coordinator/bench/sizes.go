@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 )
@@ -70,7 +70,7 @@ func (c Case) buffers() float64 {
 	switch {
 	case c.inPlace:
 		n = 1
-	case c.op.Blocked() && c.op != collectives.AllToAll && !registered:
+	case c.op.Blocked() && c.op != schedule.AllToAll && !registered:
 		n = 1 + 1/float64(c.minRanks())
 	}
 	if c.mayNeedScratch() {
@@ -82,11 +82,11 @@ func (c Case) buffers() float64 {
 // mayNeedScratch reports whether a rank may hold data outside its input and output.
 func (c Case) mayNeedScratch() bool {
 	switch {
-	case c.nccl, c.op == collectives.Broadcast, c.op == collectives.AllGather:
+	case c.nccl, c.op == schedule.Broadcast, c.op == schedule.AllGather:
 		return false
-	case c.inPlace, c.op == collectives.ReduceScatter:
+	case c.inPlace, c.op == schedule.ReduceScatter:
 		return true
 	}
-	s, err := collectives.New(c.op, c.algo, c.params)
+	s, err := schedule.New(c.op, c.algo, c.params)
 	return err == nil && s.Shape().Buffered && c.params.Ranks > 2
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 )
@@ -76,7 +76,7 @@ func (c Case) fitSmallerGroups(algorithms []string) []string {
 	fit := slices.Clone(algorithms)
 	for _, own := range c.smallerCases() {
 		fit = slices.DeleteFunc(fit, func(name string) bool {
-			_, err := collectives.New(c.op, name, own.params)
+			_, err := schedule.New(c.op, name, own.params)
 			return err != nil
 		})
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -28,7 +28,7 @@ func TestSplitStaysOnRails(t *testing.T) {
 		{"DIV 4", []int{4, 2, 2}, "group 1 "}, // it would run the schedule of a single node
 	} {
 		for _, crossNIC := range []string{"0", ""} {
-			s := &Bench{req: &Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.AutoAlgorithm},
+			s := &Bench{req: &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{record.AutoAlgorithm},
 				Scopes: []string{record.GlobalScope}, Sizes: []int64{1 << 20}, InPlace: []bool{false},
 				Settings: map[string]string{"NCCL_CROSS_NIC": crossNIC, "NCCL_MIN_CTAS": "1", "NCCL_BUFFSIZE": "4194304"}}}
 			var err error

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
@@ -155,7 +155,7 @@ func clientAndServer(c Case, p record.Pair) (client, server int) {
 func (t *PairTester) testBodies(c Case, pairs []record.Pair) func(node int) any {
 	bodies := make([]launch.StreamTest, len(t.bench.Nodes))
 	for i, n := range t.bench.Nodes {
-		bodies[i] = launch.StreamTest{Roles: make([]launch.StreamRole, n.Ranks), Both: c.op == collectives.SendRecv,
+		bodies[i] = launch.StreamTest{Roles: make([]launch.StreamRole, n.Ranks), Both: c.op == schedule.SendRecv,
 			Seconds: t.req.Time.Seconds()}
 	}
 	for _, p := range pairs {

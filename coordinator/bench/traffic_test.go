@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/collectives"
 	"busbw/collectives/schedule"
+	"busbw/collectives/sim"
 	"busbw/reports/record"
 )
 
@@ -14,9 +14,9 @@ import (
 func busiestNode(t *testing.T, b *Bench, c Case) (most, piece float64) {
 	t.Helper()
 	c.params.Pieces = c.pieces
-	s, err := collectives.New(c.op, c.algo, c.params)
+	s, err := schedule.New(c.op, c.algo, c.params)
 	if err == nil && (s.Shape().TreeOfNodes || !testing.Short()) {
-		err = collectives.Check(c.op, s, c.params.Root)
+		err = sim.Check(c.op, s, c.params.Root)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -24,7 +24,7 @@ func busiestNode(t *testing.T, b *Bench, c Case) (most, piece float64) {
 	sent, received := make([]int64, len(b.Nodes)), make([]int64, len(b.Nodes))
 	for rank, node := range c.params.Nodes {
 		for i := range s.Len(rank) {
-			if st := s.Step(rank, i); st.Kind == collectives.Send && c.params.Nodes[st.Peer] != node {
+			if st := s.Step(rank, i); st.Kind == schedule.Send && c.params.Nodes[st.Peer] != node {
 				_, n := s.Shape().Span(c.op, int(st.Chunk), c.count, c.dtype.Size())
 				sent[node] += n
 				received[c.params.Nodes[st.Peer]] += n
@@ -36,11 +36,11 @@ func busiestNode(t *testing.T, b *Bench, c Case) (most, piece float64) {
 }
 
 // neededMessages returns the bound on a node's traffic in one direction.
-func neededMessages(op collectives.Op, nodes [][]int) (most float64) {
+func neededMessages(op schedule.Op, nodes [][]int) (most float64) {
 	switch op {
-	case collectives.AllReduce:
+	case schedule.AllReduce:
 		return 2
-	case collectives.AllToAll: // each rank has a message of its own
+	case schedule.AllToAll: // each rank has a message of its own
 		all := len(slices.Concat(nodes...))
 		for _, node := range nodes {
 			most = max(most, float64(len(node)*(all-len(node)))/float64(all))
@@ -73,9 +73,9 @@ func TestTrafficBetweenNodes(t *testing.T) {
 				layout[i] = append(layout[i], rank*nics/perNode)
 			}
 		}
-		for _, op := range collectives.Ops() {
+		for _, op := range schedule.Ops() {
 			for _, algorithm := range []string{record.AutoAlgorithm, "ring", "tree", "hierarchical"} {
-				_, err := collectives.Resolve(op, algorithm)
+				_, err := schedule.Resolve(op, algorithm)
 				if err != nil && algorithm != record.AutoAlgorithm || unequal && algorithm == "hierarchical" {
 					continue
 				}
@@ -101,7 +101,7 @@ func TestTrafficBetweenNodes(t *testing.T) {
 // A resumed run keeps the tree of the release that began it.
 func TestTreeOfAResumedRun(t *testing.T) {
 	for version, want := range []float64{4, 4, 2} {
-		req := globalRequest(collectives.AllReduce, "tree", 64)
+		req := globalRequest(schedule.AllReduce, "tree", 64)
 		req.AdoptRelease([]record.Result{{Engine: record.NativeEngine, Schedules: version}})
 		b, c := benchOnNICs(t, req, slices.Repeat([][]int{{0, 0}}, 4)...)
 		r := analyzed(t, b, c)

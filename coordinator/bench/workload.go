@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -66,7 +66,7 @@ func (r *Request) workloadCases(nodes []launch.Node) (cases []Case, notes []stri
 
 // caseOfTest returns the case of a test, which may come from a file.
 func (r *Request) caseOfTest(test workload.Test, g grouping, nodes []launch.Node) (Case, error) {
-	op, opErr := collectives.ParseOp(test.Op)
+	op, opErr := schedule.ParseOp(test.Op)
 	dtype, dtypeErr := reduce.ParseDtype(test.Dtype)
 	if err := cmp.Or(opErr, dtypeErr, test.Logged.Check()); err != nil {
 		return Case{}, err

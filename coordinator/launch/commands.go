@@ -114,7 +114,7 @@ type CaseBody struct {
 	InPlace   bool     `json:"in_place"`
 	Pieces    int      `json:"pieces"`
 	Channels  int      `json:"channels"`
-	Rails     []int    `json:"rails,omitempty"` // see collectives.Params
+	Rails     []int    `json:"rails,omitempty"` // see schedule.Params
 	Rotate    bool     `json:"rotate"`
 	HugePages bool     `json:"huge"`
 	Groups    [][]int  `json:"groups,omitempty"`   // global ranks of each group; if absent, those of the scope

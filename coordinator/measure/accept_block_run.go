@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
@@ -79,15 +79,15 @@ var errBudgetUsed = errors.New("the time budget ran out before all collectives w
 func (b *blockRun) standardTests() (tests []profile.Collective) {
 	all, alltoall := len(b.hosts), 2
 	for _, k := range b.order.growingSizes() {
-		tests = append(tests, standardTest(collectives.AllReduce, k))
+		tests = append(tests, standardTest(schedule.AllReduce, k))
 		if k*b.bench.Nodes[0].Ranks <= maxAlltoallRanks {
 			alltoall = k
 		}
 	}
 	if b.path == onNCCL {
-		return append(tests, standardTest(collectives.AllGather, all), standardTest(collectives.AllToAll, alltoall))
+		return append(tests, standardTest(schedule.AllGather, all), standardTest(schedule.AllToAll, alltoall))
 	}
-	return append(tests, standardTest(collectives.Broadcast, all), standardTest(collectives.AllGather, all))
+	return append(tests, standardTest(schedule.Broadcast, all), standardTest(schedule.AllGather, all))
 }
 
 // defaultBytes returns the size of a collective on blocks of k nodes for which no limit names one. Over TCP, the
@@ -101,7 +101,7 @@ func (b *blockRun) defaultBytes(k int) int64 {
 
 // A blockCase is one measurement of a layout.
 type blockCase struct {
-	op    collectives.Op
+	op    schedule.Op
 	bytes int64
 	cross bool // the groups are those of the cross scope
 }
@@ -239,7 +239,7 @@ func (b *blockRun) measure(ctx context.Context, layouts []layout, cases []blockC
 func (b *blockRun) benchCases(l layout, c blockCase) (made []bench.Case, err error) {
 	if c.cross {
 		req := *b.req
-		req.Ops, req.Scopes, req.Sizes = []collectives.Op{c.op}, []string{record.CrossScope}, []int64{c.bytes}
+		req.Ops, req.Scopes, req.Sizes = []schedule.Op{c.op}, []string{record.CrossScope}, []int64{c.bytes}
 		made, _, err = req.Cases(b.bench.Nodes)
 	} else {
 		made = make([]bench.Case, 1)

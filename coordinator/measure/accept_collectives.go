@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/profile"
@@ -37,7 +37,7 @@ func (a *acceptRun) measureIntra(ctx context.Context, members []cluster.Member, 
 		rest = without(rest, alike)
 		tests := slices.DeleteFunc(a.limitTests(alike, path), func(c profile.Collective) bool { return c.Scope != record.IntraScope })
 		if standard {
-			tests = slices.Insert(tests, 0, standardTest(collectives.AllReduce, 1))
+			tests = slices.Insert(tests, 0, standardTest(schedule.AllReduce, 1))
 		}
 		if len(tests) == 0 {
 			continue
@@ -65,7 +65,7 @@ func (a *acceptRun) hasStandardTests(members []cluster.Member, p dataPath) bool 
 }
 
 // standardTest returns a test of the default size on blocks of k nodes.
-func standardTest(op collectives.Op, k int) profile.Collective {
+func standardTest(op schedule.Op, k int) profile.Collective {
 	return profile.Collective{Op: op, Scope: record.GlobalScope, Nodes: k, Sizes: []int64{0}}
 }
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
@@ -22,7 +22,7 @@ import (
 
 const (
 	// networkOp is an all_gather, because an all_reduce of two trays reaches its limit on half of the network.
-	networkOp = collectives.AllGather
+	networkOp = schedule.AllGather
 	// networkTimeout bounds the whole test of the network. On one cloud, NCCL is reported to hang in it.
 	networkTimeout = 2 * time.Minute
 	// networkProbeBytes is a size that ends at once even on sockets. NCCL connects and logs its channels in the first collective.

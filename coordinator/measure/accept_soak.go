@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
@@ -198,7 +198,7 @@ func (b *blockRun) measureSoakRound(ctx context.Context, w *driftMonitor, rounds
 		blocks = blocks[1:] // a single rank has no intra-node traffic
 	}
 	for _, k := range slices.Compact(blocks) {
-		c, err := req.BlockCase(s.Nodes, k, collectives.AllReduce, b.defaultBytes(k))
+		c, err := req.BlockCase(s.Nodes, k, schedule.AllReduce, b.defaultBytes(k))
 		if err != nil {
 			return err
 		}

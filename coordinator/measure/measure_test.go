@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
@@ -60,7 +60,7 @@ func newRequest(t *testing.T, verb string, env ...string) *bench.Request {
 		t.Fatal(err)
 	}
 	return &bench.Request{
-		Verb: verb, Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{record.GlobalScope},
+		Verb: verb, Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{record.GlobalScope},
 		Sizes: []int64{1 << 10, 4 << 10, 16 << 10}, Dtype: reduce.Float, Redop: reduce.Sum, InPlace: []bool{false},
 		Iterations: 10, Time: time.Millisecond, Warmup: 1, Aggregate: 1, Checks: 1, Mode: launch.Barrier, Settings: values,
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
@@ -272,7 +272,7 @@ func (c *chooser) narrow(try candidate, room int64) candidate {
 	for _, test := range c.limitTests(try.nodes) {
 		one := try
 		one.req = new(*try.req)
-		one.req.Ops, one.req.Scopes, one.req.Sizes = []collectives.Op{test.Op}, []string{test.Scope}, c.sizesFor(try.req, test)
+		one.req.Ops, one.req.Scopes, one.req.Sizes = []schedule.Op{test.Op}, []string{test.Scope}, c.sizesFor(try.req, test)
 		if c.allows(try, test) && c.isJudged(one) {
 			tests, sizes = append(tests, bench.Test{Op: test.Op, Scope: test.Scope}), append(sizes, one.req.Sizes...)
 		}
@@ -314,7 +314,7 @@ func (c *chooser) sizesFor(req *bench.Request, test profile.Collective) []int64 
 func (c *chooser) requestFor(asked *bench.Request, tests []bench.Test, sizes []int64) *bench.Request {
 	req := *asked
 	if c.Ops {
-		req.Ops = sliceutil.Distinct(sliceutil.Map(tests, func(test bench.Test) collectives.Op { return test.Op }))
+		req.Ops = sliceutil.Distinct(sliceutil.Map(tests, func(test bench.Test) schedule.Op { return test.Op }))
 	}
 	if c.Scopes {
 		req.Scopes = sliceutil.Distinct(sliceutil.Map(tests, func(test bench.Test) string { return test.Scope }))
@@ -355,7 +355,7 @@ func (c *chooser) choose(chosen candidate) Choice {
 		sizes += " (" + textfmt.Size(chosen.tooLarge) + " does not fit in GPU memory)"
 	}
 	choice.Note = fmt.Sprintf("profile %s chooses the test for its limits: %s %s; scope %s; %s", textfmt.OneLine(c.fitted.Name),
-		strings.Join(sliceutil.Map(req.Ops, collectives.Op.String), ", "), where, strings.Join(req.Scopes, ", "), sizes)
+		strings.Join(sliceutil.Map(req.Ops, schedule.Op.String), ", "), where, strings.Join(req.Scopes, ", "), sizes)
 	return choice
 }
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
@@ -67,7 +67,7 @@ func TestProfileChoosesTheTest(t *testing.T) {
 		{"--sizes", both, func(f *Freedom) { f.Sizes = false }, unchosenTest},
 		{"--scope", both, func(f *Freedom) { f.Scopes = false }, global},
 		{"--op", both, func(f *Freedom) {
-			f.Ops, f.OnNCCL.Ops = false, []collectives.Op{collectives.AllReduce, collectives.Reduce}
+			f.Ops, f.OnNCCL.Ops = false, []schedule.Op{schedule.AllReduce, schedule.Reduce}
 		},
 			intra + ", nccl cuda intra reduce 4x1024K"},
 		{"-f", both[:1], func(f *Freedom) { f.SizeFactor = 64 }, "nccl cuda intra all_reduce 4x1K, nccl cuda intra all_reduce 4x64K, " + intra},

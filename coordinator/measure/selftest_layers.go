@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
@@ -61,7 +61,7 @@ const (
 )
 
 // setCases sets the operations and sizes of a request, in the scope that the trial's nodes have to themselves.
-func (t *trial) setCases(req *bench.Request, ops []collectives.Op, sizes ...int64) {
+func (t *trial) setCases(req *bench.Request, ops []schedule.Op, sizes ...int64) {
 	req.Ops, req.Sizes, req.Scopes = ops, sizes, []string{record.IntraScope}
 	if !t.alone() {
 		req.Scopes = []string{record.CrossScope}
@@ -145,7 +145,7 @@ func (t *trial) tryKernels(ctx context.Context) (verdict, error) {
 		return absent(why + "; " + bench.NoKernelsRemedy), nil
 	}
 	req := t.request(inGPUMemory)
-	t.setCases(req, []collectives.Op{collectives.AllReduce}, 64<<10)
+	t.setCases(req, []schedule.Op{schedule.AllReduce}, 64<<10)
 	req.AllDtypes, req.Iterations, req.Warmup = true, 1, 0
 	noPeerAccess.apply(req)
 	return t.run(ctx, req, shape{ranks: t.ranks(), twins: true}, func(ctx context.Context, b *bench.Bench) (verdict, error) {
@@ -168,7 +168,7 @@ func (t *trial) tryPeerCopies(ctx context.Context) (verdict, error) {
 		return absent("one GPU"), nil
 	}
 	req := t.request(inGPUMemory)
-	t.setCases(req, []collectives.Op{collectives.AllReduce, collectives.Broadcast, collectives.AllToAll}, largeTrialBytes)
+	t.setCases(req, []schedule.Op{schedule.AllReduce, schedule.Broadcast, schedule.AllToAll}, largeTrialBytes)
 	return t.run(ctx, req, shape{ranks: t.ranks()}, func(ctx context.Context, b *bench.Bench) (verdict, error) {
 		copies, err := t.tryOfferedPairs(ctx, b)
 		if err != nil {
@@ -221,7 +221,7 @@ func lastOf(texts []string) string {
 // tryGraphs replays one graph over all GPUs, as a run does. Without peer access, each GPU has its own.
 func (t *trial) tryGraphs(ctx context.Context) (verdict, error) {
 	req := t.request(inGPUMemory)
-	t.setCases(req, []collectives.Op{collectives.Broadcast, collectives.AllReduce}, smallTrialBytes, 64<<10)
+	t.setCases(req, []schedule.Op{schedule.Broadcast, schedule.AllReduce}, smallTrialBytes, 64<<10)
 	req.NoGraph, req.Checks = false, 2 // the first round records
 	s := shape{ranks: t.ranks(), twins: !t.nodes[0].oneIsland}
 	if s.twins {
@@ -239,7 +239,7 @@ func (t *trial) tryGraphs(ctx context.Context) (verdict, error) {
 // overPorts prepares a request whose data goes through the RDMA port of each rank. On a single node each port sends to
 // itself, because rails may have no route to each other. Sizes go up and down, so that buffers are registered anew.
 func (t *trial) overPorts(req *bench.Request) shape {
-	t.setCases(req, []collectives.Op{collectives.AllReduce, collectives.Broadcast}, smallTrialBytes, largeTrialBytes)
+	t.setCases(req, []schedule.Op{schedule.AllReduce, schedule.Broadcast}, smallTrialBytes, largeTrialBytes)
 	req.Algorithms = []string{"ring"} // auto would first measure other paths
 	noPeerAccess.apply(req)
 	if t.alone() {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
@@ -54,7 +54,7 @@ func (t *trial) runNCCL(ctx context.Context, variables []string) (v verdict, err
 		workaround(w).apply(req)
 		name += " with " + w
 	}
-	t.setCases(req, []collectives.Op{collectives.AllReduce}, smallTrialBytes, largeTrialBytes)
+	t.setCases(req, []schedule.Op{schedule.AllReduce}, smallTrialBytes, largeTrialBytes)
 	req.Scopes = []string{record.GlobalScope}
 	err = t.launch(ctx, name, req, shape{ranks: t.ranks()}, func(ctx context.Context, b *bench.Bench) (err error) {
 		v, err = t.measureNCCL(ctx, b, req)

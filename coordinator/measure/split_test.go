@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/fmtutil"
@@ -148,7 +148,7 @@ func TestSplitIntoUnequalGroups(t *testing.T) {
 	})
 	simulate(t, "only group 0 is spread evenly", func(t *testing.T) {
 		o := splitOptions(t, "MOD 3")
-		o.Request.Ops, o.Request.Sizes = collectives.Ops(), []int64{1 << 10, 1 << 20, 1 << 30}
+		o.Request.Ops, o.Request.Sizes = schedule.Ops(), []int64{1 << 10, 1 << 20, 1 << 30}
 		o.Request.Algorithms = []string{record.AutoAlgorithm}
 		out, err := Run(t.Context(), setupOn(newCluster(t, 2, 8), t.Output()), o)
 		if want := 3 * len(o.Request.Ops); err != nil || len(out.Results) != want {
@@ -162,7 +162,7 @@ func TestSplitResumesOnlyAsTheSameSplit(t *testing.T) {
 	simulate(t, "resume", func(t *testing.T) {
 		options := func(rule, resume string) RunOptions {
 			o := splitOptions(t, rule)
-			o.Request.Sizes, o.Request.Ops = []int64{1 << 20}, []collectives.Op{collectives.AllReduce, collectives.Broadcast}
+			o.Request.Sizes, o.Request.Ops = []int64{1 << 20}, []schedule.Op{schedule.AllReduce, schedule.Broadcast}
 			if resume != "" {
 				o.Output, o.Resume = "", resume
 			}
@@ -170,7 +170,7 @@ func TestSplitResumesOnlyAsTheSameSplit(t *testing.T) {
 		}
 		sim, first := newCluster(t, 8, 8), options("AND 0x7", "")
 		sim.Fail = func(c simcluster.Command) error {
-			if c.Kind == launch.KindCase && c.Case.Op == collectives.Broadcast.String() && c.Case.Scope == record.GlobalScope {
+			if c.Kind == launch.KindCase && c.Case.Op == schedule.Broadcast.String() && c.Case.Scope == record.GlobalScope {
 				return errInjected
 			}
 			return nil

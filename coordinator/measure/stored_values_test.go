@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
@@ -81,7 +81,7 @@ func TestValuesOfARun(t *testing.T) {
 		sim, o := newCluster(t, 3, 4), newRunOptions(t, 2)
 		sim.TopologyOf, o.MinGBps, o.ForProfile = sim.FullTopology, 17.5, true
 		q := newRequest(t, record.RunVerb, "NCCL_IB_TC=106")
-		q.Ops, q.Dtype, q.Redop, q.Root, q.InPlace = []collectives.Op{collectives.Reduce}, reduce.Double, reduce.Max, 5, []bool{true}
+		q.Ops, q.Dtype, q.Redop, q.Root, q.InPlace = []schedule.Op{schedule.Reduce}, reduce.Double, reduce.Max, 5, []bool{true}
 		q.Sizes, q.Iterations, q.Warmup, q.Aggregate, q.Checks, q.Unalign = []int64{960, 9600}, 11, 13, 7, 9, 8
 		q.Mode, q.Rotate, q.Given = launch.BarrierTimed, true, []string{"NCCL_IB_TC"}
 		o.Request = q

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
@@ -13,8 +13,8 @@ import (
 // An Alternative is a table of the measurements that a plan does not extend, because its hardware, settings or placement differ.
 type Alternative struct {
 	Title        string
-	Ops          []collectives.Op // those of the request that were measured in the same way
-	Files        []string         // that select it; nil if no choice of files does
+	Ops          []schedule.Op // those of the request that were measured in the same way
+	Files        []string      // that select it; nil if no choice of files does
 	CrossesNodes bool
 }
 
@@ -40,7 +40,7 @@ func (q *Request) alternatives(s *sample, engine string) (title string, all []Al
 	for _, lead := range leads[1:] {
 		tables := sliceutil.Filter(slices.Concat(s.others, s.tables), func(t *scaling.Table) bool { return t.HasSetupOf(lead) })
 		a := Alternative{Title: lead.TitleAmong(leads), CrossesNodes: lead.CrossesNodes()}
-		a.Ops = sliceutil.Filter(q.Ops, func(op collectives.Op) bool {
+		a.Ops = sliceutil.Filter(q.Ops, func(op schedule.Op) bool {
 			return slices.ContainsFunc(tables, func(t *scaling.Table) bool { return t.Op == op.String() })
 		})
 		isUsed := map[string]bool{}
@@ -67,7 +67,7 @@ func (q *Request) filesOfOnlyPairTests() []string {
 }
 
 // selects reports whether a plan from just some files would fit a table of s.
-func (q *Request) selects(files map[string]bool, t *scaling.Table, engine string, ops []collectives.Op, s *sample) bool {
+func (q *Request) selects(files map[string]bool, t *scaling.Table, engine string, ops []schedule.Op, s *sample) bool {
 	isOfTable := map[*record.Result]bool{}
 	for _, r := range repeatsOf([]*scaling.Table{t}) {
 		isOfTable[r] = true

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -28,12 +28,12 @@ func TestWhatIfNeverBeatsItsLinks(t *testing.T) {
 		measured, nodes := randomDesign(t, r), 2<<r.IntN(3)
 		q := allReduceOn(measured, 2, 8, 64)
 		q.WhatIf, q.Sizes = randomDesign(t, r), []int64{4 << 30}
-		q.Ops = append(q.Ops, collectives.AllGather, collectives.AllToAll)
+		q.Ops = append(q.Ops, schedule.AllGather, schedule.AllToAll)
 		truth, links := measured.NCCLSystem(), q.WhatIf.NCCLSystem()
 		truth.SHARP = truth.SHARP || r.IntN(2) == 0 // the description may omit it
 		for _, bytes := range []int64{1 << 20, 4 << 30} {
-			seconds := truth.Estimate(collectives.AllReduce, bytes, nodes).Seconds * (1 + r.Float64()/4)
-			q.Like = append(q.Like, ncclResult(collectives.AllReduce, nodes, measured.GPUs, bytes, seconds))
+			seconds := truth.Estimate(schedule.AllReduce, bytes, nodes).Seconds * (1 + r.Float64()/4)
+			q.Like = append(q.Like, ncclResult(schedule.AllReduce, nodes, measured.GPUs, bytes, seconds))
 		}
 		switch {
 		case seed%3 == 0:
@@ -45,7 +45,7 @@ func TestWhatIfNeverBeatsItsLinks(t *testing.T) {
 			}
 		}
 		report, err := q.Run(t.Context())
-		mustRefuse := q.Cluster == nil && q.Like[1].Seconds[0] < links.LeastTime(collectives.AllReduce, 4<<30, nodes)
+		mustRefuse := q.Cluster == nil && q.Like[1].Seconds[0] < links.LeastTime(schedule.AllReduce, 4<<30, nodes)
 		if (q.Cluster != nil || measured.GPUs == links.GPUs) && (err != nil) != mustRefuse {
 			t.Errorf("seed %d: %v, expected a refusal: %t", seed, err, mustRefuse)
 		}
@@ -98,7 +98,7 @@ func TestNativeFitStaysWithinItsPorts(t *testing.T) {
 		q := allReduceOn(c, 2, 16)
 		q.WhatIf, q.Engine, q.Algorithms, q.Sizes = c, record.NativeEngine, []string{"ring"}, []int64{8 << 20}
 		for _, bytes := range []int64{1 << 20, 4 << 20, 8 << 20} {
-			r := ncclResult(collectives.AllReduce, 2, 8, bytes, float64(bytes)*30/16/logged/1e9)
+			r := ncclResult(schedule.AllReduce, 2, 8, bytes, float64(bytes)*30/16/logged/1e9)
 			r.Source, r.Stated = record.ImportedSource, &record.Stated{}
 			q.Like = append(q.Like, r)
 		}

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/stats"
@@ -39,7 +39,7 @@ type Measured struct {
 // Fit is the model of a path for one algorithm and number of ranks.
 type Fit struct {
 	Path      string // "intra", "cross", or "global" for a log that mixes both
-	Op        collectives.Op
+	Op        schedule.Op
 	Algorithm string // "": all operations and algorithms
 	Ranks     int
 	Points    int
@@ -301,11 +301,11 @@ func extremes(figures []timedPoint) (out []timedPoint) {
 	return out
 }
 
-func caseName(op collectives.Op, algorithm string) string { return op.String() + " " + algorithm }
+func caseName(op schedule.Op, algorithm string) string { return op.String() + " " + algorithm }
 
 // caseWithScope names a case and its path. An algorithm's time within a node says little about its time between
 // nodes.
-func caseWithScope(op collectives.Op, algorithm string, inside bool) string {
+func caseWithScope(op schedule.Op, algorithm string, inside bool) string {
 	if inside {
 		return caseName(op, algorithm) + " within a node"
 	}
@@ -323,12 +323,12 @@ func pointOf(f *record.Measurement) (path string, p point, err error) {
 	if f.Stats.Median <= 0 {
 		return "", p, errors.New(faultsSkipped)
 	}
-	if p.op, err = collectives.ParseOp(f.Op); err != nil {
+	if p.op, err = schedule.ParseOp(f.Op); err != nil {
 		return "", p, err
 	}
-	p.algorithm, err = collectives.Resolve(p.op, f.Algorithm)
+	p.algorithm, err = schedule.Resolve(p.op, f.Algorithm)
 	if f.IsImported() && (err != nil || f.Scope == record.GlobalScope) {
-		p.algorithm, err = collectives.Algorithms(p.op)[0], nil // assume that NCCL chose the ring, if the operation has one
+		p.algorithm, err = schedule.Algorithms(p.op)[0], nil // assume that NCCL chose the ring, if the operation has one
 	}
 	if err != nil {
 		return "", p, err
@@ -344,7 +344,7 @@ func pointOf(f *record.Measurement) (path string, p point, err error) {
 		return "", p, fmt.Errorf("logs of %s over all ranks: it does not use a ring, so a single path cannot model it", p.op)
 	}
 	p.ranks, p.bytes, p.seconds = f.Ranks, f.Bytes, f.Stats.Median
-	p.params = collectives.Params{Ranks: p.ranks, OnDevices: ranOnDevices(&f.Result)}
+	p.params = schedule.Params{Ranks: p.ranks, OnDevices: ranOnDevices(&f.Result)}
 	p.chunk, p.params.Channels = chunkAndChannels(f.Config)
 	if path == record.CrossScope {
 		p.params.Nodes = mapRanks(p.ranks, func(r int) int { return r })
@@ -387,7 +387,7 @@ func chunkAndChannels(config map[string]string) (chunk int64, channels int) {
 // fit fits a path once per operation, algorithm and rank count, and once per rank count over all algorithms.
 func (m *Measured) fit(path string, points []point, described PathModel) error {
 	type key struct {
-		op        collectives.Op
+		op        schedule.Op
 		algorithm string
 		ranks     int
 	}
@@ -433,7 +433,7 @@ func (m *Measured) fit(path string, points []point, described PathModel) error {
 }
 
 // pathModel returns the model of a path for an algorithm and rank count, or nil if the path was not measured.
-func (m *Measured) pathModel(path string, op collectives.Op, algorithm string, ranks int) PathModel {
+func (m *Measured) pathModel(path string, op schedule.Op, algorithm string, ranks int) PathModel {
 	var below, above *Fit
 	for i := range m.Fits {
 		switch f := &m.Fits[i]; {
@@ -477,7 +477,7 @@ func interpolate(v, w PathModel, share float64) PathModel {
 		a, b := v.bandFor(n), w.bandFor(n)
 		c := Band{UpTo: n, Single: a.Single || b.Single, OpenAbove: max(a.OpenAbove, b.OpenAbove)}
 		for e := range c.At {
-			c.At[e] = collectives.Class{Alpha: mix(a.At[e].Alpha, b.At[e].Alpha), GBps: mix(a.At[e].GBps, b.At[e].GBps)}
+			c.At[e] = schedule.Class{Alpha: mix(a.At[e].Alpha, b.At[e].Alpha), GBps: mix(a.At[e].GBps, b.At[e].GBps)}
 		}
 		out = append(out, c)
 	}

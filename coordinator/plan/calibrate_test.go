@@ -8,14 +8,15 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/sim"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )
 
 // measured returns the results that a machine with a known path would produce. noise is a relative error of
 // alternating sign.
-func measured(t *testing.T, path collectives.Path, scope string, ranks []int, noise float64) (all []record.Result) {
+func measured(t *testing.T, path schedule.Path, scope string, ranks []int, noise float64) (all []record.Result) {
 	t.Helper()
 	for _, n := range ranks {
 		for i, bytes := range []int64{64, 1 << 10, 8 << 10, 64 << 10, 256 << 10, 1 << 20, 4 << 20, 16 << 20} {
@@ -36,7 +37,7 @@ func measured(t *testing.T, path collectives.Path, scope string, ranks []int, no
 				if err != nil {
 					t.Fatal(err)
 				}
-				seconds, err := collectives.Simulate(p.op, s, bytes, collectives.Fabric{Intra: path})
+				seconds, err := sim.Simulate(p.op, s, bytes, schedule.Fabric{Intra: path})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -51,7 +52,7 @@ func measured(t *testing.T, path collectives.Path, scope string, ranks []int, no
 
 // Calibration recovers the path that produced the measurements.
 func TestCalibrationFindsThePath(t *testing.T) {
-	m, err := Calibrate(measured(t, collectives.Uniform(7e-6, 12), "cross", []int{2, 4, 8}, 0), nil)
+	m, err := Calibrate(measured(t, schedule.Uniform(7e-6, 12), "cross", []int{2, 4, 8}, 0), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +67,7 @@ func TestCalibrationFindsThePath(t *testing.T) {
 			t.Errorf("%s: %d segments of a path that has one", f.Algorithm, len(f.Model))
 		}
 	}
-	p, err := m.Predict(collectives.AllReduce, "ring", 1<<20, 16)
+	p, err := m.Predict(schedule.AllReduce, "ring", 1<<20, 16)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +86,7 @@ func TestCalibrationFindsThePath(t *testing.T) {
 		{"ring", 32, 8, "measured only from 64 B"},
 		{"halving", 1 << 20, 8, "all_reduce halving between nodes was not measured"},
 	} {
-		p, err := m.Predict(collectives.AllReduce, c.algorithm, c.bytes, c.nodes)
+		p, err := m.Predict(schedule.AllReduce, c.algorithm, c.bytes, c.nodes)
 		if err != nil || !strings.Contains(strings.Join(p.Extrapolated, "; "), c.want) {
 			t.Errorf("%+v: %q, %v", c, p.Extrapolated, err)
 		}
@@ -95,14 +96,14 @@ func TestCalibrationFindsThePath(t *testing.T) {
 // As with auto, one algorithm has only small sizes. Noise has made the larger one faster, which suggests an infinite bandwidth.
 func TestSmallSizesDoNotDecideTheBandwidth(t *testing.T) {
 	const gbps, size = 1.25, 256 << 20
-	results := slices.DeleteFunc(measured(t, collectives.Uniform(50e-6, gbps), "cross", []int{4}, -0.02), func(r record.Result) bool {
+	results := slices.DeleteFunc(measured(t, schedule.Uniform(50e-6, gbps), "cross", []int{4}, -0.02), func(r record.Result) bool {
 		return (r.Algorithm == "tree") != (r.Bytes <= 1<<10)
 	})
 	m, err := Calibrate(results, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, _, err := m.Fastest(collectives.AllReduce, size, 4)
+	p, _, err := m.Fastest(schedule.AllReduce, size, 4)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,13 +112,13 @@ func TestSmallSizesDoNotDecideTheBandwidth(t *testing.T) {
 
 // A protocol switch at some message size yields two bands.
 func TestCalibrationFindsSegments(t *testing.T) {
-	two := collectives.Path{{UpTo: 16 << 10, Class: collectives.Class{Alpha: 2e-6, GBps: 3}},
-		{Class: collectives.Class{Alpha: 30e-6, GBps: 20}}}
+	two := schedule.Path{{UpTo: 16 << 10, Class: schedule.Class{Alpha: 2e-6, GBps: 3}},
+		{Class: schedule.Class{Alpha: 30e-6, GBps: 20}}}
 	m, err := Calibrate(measured(t, two, "intra", []int{2, 4}, 0.01), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := m.Measured.pathModel("intra", collectives.AllReduce, "ring", 4)
+	w := m.Measured.pathModel("intra", schedule.AllReduce, "ring", 4)
 	if len(w) != 2 {
 		t.Fatalf("%d segments: %+v", len(w), w)
 	}
@@ -131,7 +132,7 @@ func TestCalibrationFindsSegments(t *testing.T) {
 
 // On a uniform path, half of the results predict the rest to within the noise.
 func TestCrossValidate(t *testing.T) {
-	results := measured(t, collectives.Uniform(7e-6, 12), "cross", []int{2, 4, 8, 16}, 0.02)
+	results := measured(t, schedule.Uniform(7e-6, 12), "cross", []int{2, 4, 8, 16}, 0.02)
 	h, err := crossValidate(newSample(results, record.NativeEngine, nil))
 	if err != nil {
 		t.Fatal(err)
@@ -143,7 +144,7 @@ func TestCrossValidate(t *testing.T) {
 
 // Unusable results are refused.
 func TestCalibrateRefuses(t *testing.T) {
-	good := measured(t, collectives.Uniform(7e-6, 12), "cross", []int{2}, 0)
+	good := measured(t, schedule.Uniform(7e-6, 12), "cross", []int{2}, 0)
 	for name, change := range map[string]func(*record.Result){
 		"scope": func(r *record.Result) { r.Scope = "orbit" },
 		"op":    func(r *record.Result) { r.Op = "gossip" },
@@ -195,7 +196,7 @@ func chosen(all []record.Result, algorithms map[int64]string) (some []record.Res
 // An algorithm that was measured at one size borrows the combined fit. It is not preferred at a size where another
 // was measured.
 func TestOneSizeOfMessageBorrows(t *testing.T) {
-	path := collectives.Uniform(9e-6, 3)
+	path := schedule.Uniform(9e-6, 3)
 	m, err := Calibrate(chosen(measured(t, path, "cross", []int{2}, 0), map[int64]string{64: "tree", 1 << 20: "ring"}), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -208,13 +209,13 @@ func TestOneSizeOfMessageBorrows(t *testing.T) {
 		near(t, f.Algorithm+" B", f.Model[0].At[likelyCase].GBps, 3, 1e-6)
 	}
 	for size, want := range map[int64]string{64: "tree", 1 << 20: "ring"} {
-		p, _, err := m.Fastest(collectives.AllReduce, size, 2)
+		p, _, err := m.Fastest(schedule.AllReduce, size, 2)
 		if err != nil || p.Algorithm != want || p.Extrapolated != nil {
 			t.Errorf("%d B: %s %q, %v; measured was %s", size, p.Algorithm, p.Extrapolated, err, want)
 		}
 	}
 	// An algorithm that might be faster but was not measured is mentioned, not chosen.
-	p, _, err := m.Fastest(collectives.AllReduce, 1<<20, 16)
+	p, _, err := m.Fastest(schedule.AllReduce, 1<<20, 16)
 	if err != nil || p.Algorithm != "ring" || !strings.Contains(p.Note, "do not cover it") {
 		t.Errorf("%+v, %v", p, err)
 	}
@@ -229,11 +230,11 @@ func TestOneSizeOfMessageBorrows(t *testing.T) {
 // refused.
 func TestOneSizeAloneIsUnknown(t *testing.T) {
 	for _, size := range []int64{64, 1 << 20} {
-		m, err := Calibrate(chosen(measured(t, collectives.Uniform(9e-6, 3), "cross", []int{2}, 0), map[int64]string{size: "ring"}), nil)
+		m, err := Calibrate(chosen(measured(t, schedule.Uniform(9e-6, 3), "cross", []int{2}, 0), map[int64]string{size: "ring"}), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, _, err := m.Fastest(collectives.AllReduce, size, 2)
+		p, _, err := m.Fastest(schedule.AllReduce, size, 2)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -241,7 +242,7 @@ func TestOneSizeAloneIsUnknown(t *testing.T) {
 		near(t, "time", p.Seconds, want, 1e-6)
 		near(t, "low", p.Low, want/2, 1e-6)
 		near(t, "high", p.High, want*2, 1e-6)
-		if _, _, err := m.Fastest(collectives.AllReduce, 16<<10, 2); !errors.Is(err, ErrOneSize) {
+		if _, _, err := m.Fastest(schedule.AllReduce, 16<<10, 2); !errors.Is(err, ErrOneSize) {
 			t.Errorf("another size: %v", err)
 		}
 		var b bytes.Buffer
@@ -253,12 +254,12 @@ func TestOneSizeAloneIsUnknown(t *testing.T) {
 
 // The range predicted for a measured case contains the measurement, however noisy.
 func TestIntervalsHoldTheMeasurements(t *testing.T) {
-	results := measured(t, collectives.Uniform(9e-6, 3), "cross", []int{2, 4}, 0.3)
-	for _, r := range measured(t, collectives.Uniform(40e-6, 0.7), "global", []int{4}, 0.2) {
+	results := measured(t, schedule.Uniform(9e-6, 3), "cross", []int{2, 4}, 0.3)
+	for _, r := range measured(t, schedule.Uniform(40e-6, 0.7), "global", []int{4}, 0.2) {
 		r.Nodes = 2
 		results = append(results, r)
 	}
-	results = append(results, measured(t, collectives.Uniform(1e-6, 30), "intra", []int{2}, 0.1)...)
+	results = append(results, measured(t, schedule.Uniform(1e-6, 30), "intra", []int{2}, 0.1)...)
 	m, err := Calibrate(results, nil)
 	if err != nil || m.GPUs != 2 {
 		t.Fatal(err, m.GPUs)
@@ -268,7 +269,7 @@ func TestIntervalsHoldTheMeasurements(t *testing.T) {
 		if f.Scope == "cross" {
 			continue // one rank per node, which this cluster does not have
 		}
-		p, err := m.Predict(collectives.AllReduce, f.Algorithm, f.Bytes, f.Nodes)
+		p, err := m.Predict(schedule.AllReduce, f.Algorithm, f.Bytes, f.Nodes)
 		if err != nil {
 			t.Fatal(err)
 		}

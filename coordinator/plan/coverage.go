@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -38,7 +38,7 @@ func (m *Machine) predictMeasured(t *timedPoint) (p Prediction, ok bool) {
 		return p, false
 	}
 	p = Prediction{Op: x.op, Algorithm: x.algorithm, Nodes: like.Nodes, Ranks: t.Ranks, Bytes: x.bytes}
-	p.Seconds, err = s.time(likelyCase, func(f *collectives.Fabric) {
+	p.Seconds, err = s.time(likelyCase, func(f *schedule.Fabric) {
 		for i := range f.Cross {
 			f.Cross[i].GBps /= float64(m.Measured.groupsPerNIC(&t.Result))
 		}
@@ -48,7 +48,7 @@ func (m *Machine) predictMeasured(t *timedPoint) (p Prediction, ok bool) {
 
 // errorFactor returns the range of measured over predicted time for an algorithm, or for all algorithms if it was
 // not measured.
-func (m *Measured) errorFactor(op collectives.Op, algorithm string) Range {
+func (m *Measured) errorFactor(op schedule.Op, algorithm string) Range {
 	if s, ok := m.errorFactors[caseName(op, algorithm)]; ok {
 		return s
 	}
@@ -125,7 +125,7 @@ const (
 )
 
 // coverageOf returns the coverage of an algorithm and size, within one node or between nodes.
-func (m *Measured) coverageOf(op collectives.Op, algorithm string, nodes int, bytes int64) coverage {
+func (m *Measured) coverageOf(op schedule.Op, algorithm string, nodes int, bytes int64) coverage {
 	k := caseWithScope(op, algorithm, nodes == 1)
 	switch most, ok := m.maxBytes[k]; {
 	case !ok:
@@ -147,7 +147,7 @@ type measuredPath struct {
 }
 
 // measuredPaths returns the fitted paths that an algorithm uses on a number of nodes.
-func (m *Machine) measuredPaths(op collectives.Op, algorithm string, nodes int) (paths []measuredPath) {
+func (m *Machine) measuredPaths(op schedule.Op, algorithm string, nodes int) (paths []measuredPath) {
 	if m.Measured == nil {
 		return nil
 	}
@@ -173,7 +173,7 @@ func (m *Machine) measuredPaths(op collectives.Op, algorithm string, nodes int) 
 
 // checkPredictable returns ErrOneSize if a path was measured at a single message size and bytes is more than a
 // factor of two away from the measured sizes.
-func (m *Machine) checkPredictable(op collectives.Op, algorithm string, bytes int64, nodes int) error {
+func (m *Machine) checkPredictable(op schedule.Op, algorithm string, bytes int64, nodes int) error {
 	for _, path := range m.measuredPaths(op, algorithm, nodes) {
 		if !path.model[0].Single {
 			continue

@@ -7,14 +7,15 @@ import (
 	"math"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/sim"
 	"busbw/reports/textfmt"
 )
 
 // scalableAlgorithms returns the algorithms of op that do not flood the network by sending n times the bytes or
 // from all ranks to all.
-func scalableAlgorithms(op collectives.Op) []string {
-	return slices.DeleteFunc(collectives.Algorithms(op), func(n string) bool { return collectives.Has(op, n, collectives.Floods) })
+func scalableAlgorithms(op schedule.Op) []string {
+	return slices.DeleteFunc(schedule.Algorithms(op), func(n string) bool { return schedule.HasTrait(op, n, schedule.Floods) })
 }
 
 // An algorithm is not simulated if its formula gives more than pruneFactor times the best time. No formula is that
@@ -23,7 +24,7 @@ const pruneFactor = 3
 
 // Fastest predicts with the fastest algorithm. skipped lists those that might be faster but are too large to
 // simulate.
-func (m *Machine) Fastest(op collectives.Op, asked int64, nodes int) (p Prediction, skipped []string, err error) {
+func (m *Machine) Fastest(op schedule.Op, asked int64, nodes int) (p Prediction, skipped []string, err error) {
 	bytes := RoundSize(op, asked, nodes*m.GPUs)
 	w, err := m.simulators.winner(winnerKey{op, bytes, nodes}, func() (winner, error) { return m.findWinner(op, bytes, nodes) })
 	w.Asked = asked
@@ -39,7 +40,7 @@ type winner struct {
 	skipped []string
 }
 
-func (m *Machine) findWinner(op collectives.Op, bytes int64, nodes int) (p winner, err error) {
+func (m *Machine) findWinner(op schedule.Op, bytes int64, nodes int) (p winner, err error) {
 	var unfit error
 	var all []*study
 	for _, name := range m.candidates(op, bytes, nodes) {
@@ -72,7 +73,7 @@ func (m *Machine) findWinner(op collectives.Op, bytes int64, nodes int) (p winne
 			return winner{}, err
 		}
 		t, err := s.timeWithin(limit, likelyCase, nil)
-		if errors.Is(err, collectives.ErrSlower) {
+		if errors.Is(err, sim.ErrSlower) {
 			continue
 		}
 		if errors.Is(err, ErrTooLarge) {
@@ -143,7 +144,7 @@ func (m *Machine) tryMoreChannels(all []*study, seconds float64) (best *Machine,
 		}
 		t, err := s.timeWithin(limit, likelyCase, nil)
 		switch {
-		case errors.Is(err, ErrTooLarge), errors.Is(err, collectives.ErrSlower):
+		case errors.Is(err, ErrTooLarge), errors.Is(err, sim.ErrSlower):
 		case err != nil:
 			return nil, "", 0, err
 		default:
@@ -155,12 +156,12 @@ func (m *Machine) tryMoreChannels(all []*study, seconds float64) (best *Machine,
 
 // candidates returns the algorithms that Fastest considers: the scalable ones, and those measured at this size and
 // a similar scale.
-func (m *Machine) candidates(op collectives.Op, bytes int64, nodes int) []string {
+func (m *Machine) candidates(op schedule.Op, bytes int64, nodes int) []string {
 	names := scalableAlgorithms(op)
 	if m.Measured == nil || nodes*m.GPUs > 2*m.Measured.Ranks {
 		return names
 	}
-	for _, name := range collectives.Algorithms(op) {
+	for _, name := range schedule.Algorithms(op) {
 		if !slices.Contains(names, name) && m.Measured.coverageOf(op, name, nodes, bytes) == thisSize {
 			names = append(names, name)
 		}

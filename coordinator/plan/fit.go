@@ -6,15 +6,16 @@ import (
 	"math"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/sim"
 	"busbw/reports/sliceutil"
 )
 
 // point is one measurement whose time depends on a single path.
 type point struct {
-	op        collectives.Op
+	op        schedule.Op
 	algorithm string
-	params    collectives.Params
+	params    schedule.Params
 	ranks     int       // on the path: between nodes, each node counts once
 	chunk     int64     // maximum message size in bytes
 	sharing   int       // groups that divide the path's bandwidth
@@ -25,30 +26,30 @@ type point struct {
 	a, g      float64 // ∂t/∂α, and ∂t/∂(1/B) in GB
 }
 
-func (p *point) schedule() (collectives.Schedule, error) {
-	return collectives.New(p.op, p.algorithm, p.params)
+func (p *point) schedule() (schedule.Schedule, error) {
+	return schedule.New(p.op, p.algorithm, p.params)
 }
 
 // cut sets the pieces and the largest message, which follow from the other parameters.
 func (p *point) cut() error {
-	p.params.Pieces = max(p.params.Channels, collectives.Pieces(p.op, p.algorithm, p.params, p.bytes, p.chunk))
+	p.params.Pieces = max(p.params.Channels, schedule.Pieces(p.op, p.algorithm, p.params, p.bytes, p.chunk))
 	s, err := p.schedule()
 	if err != nil {
 		return err
 	}
-	if collectives.Steps(p.op, s, p.bytes, p.fabric(0, 1)) > 1_000_000 {
+	if sim.Steps(p.op, s, p.bytes, p.fabric(0, 1)) > 1_000_000 {
 		return errors.New("results with too many steps to calibrate from")
 	}
 	_, p.message = s.Shape().Span(p.op, 0, p.bytes, 1)
 	return nil
 }
 
-func (p *point) fabric(alpha, g float64) collectives.Fabric {
-	path := collectives.Uniform(alpha, 1/g/float64(max(1, p.sharing)))
+func (p *point) fabric(alpha, g float64) schedule.Fabric {
+	path := schedule.Uniform(alpha, 1/g/float64(max(1, p.sharing)))
 	if p.placement.node == nil {
-		return collectives.Fabric{Intra: path}
+		return schedule.Fabric{Intra: path}
 	}
-	return collectives.Fabric{Intra: freePath(), Cross: path, Node: p.placement.node, NIC: p.placement.nic}
+	return schedule.Fabric{Intra: freePath(), Cross: path, Node: p.placement.node, NIC: p.placement.nic}
 }
 
 // simulate returns the point's time on a path with latency alpha (s) and inverse bandwidth g (s/GB).
@@ -57,7 +58,7 @@ func (p *point) simulate(alpha, g float64) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return collectives.Simulate(p.op, s, p.bytes, p.fabric(alpha, g))
+	return sim.Simulate(p.op, s, p.bytes, p.fabric(alpha, g))
 }
 
 // largeMessage is the size above which bandwidth matters more than latency.
@@ -191,7 +192,7 @@ func fitBand(part []point) Band {
 		}
 	}
 	for e, by := range map[scenario]float64{bestCase: change.Low, likelyCase: 1, worstCase: change.High} {
-		b.At[e] = collectives.Class{Alpha: alpha * by, GBps: 1 / (g * by)}
+		b.At[e] = schedule.Class{Alpha: alpha * by, GBps: 1 / (g * by)}
 	}
 	return b
 }
@@ -228,11 +229,11 @@ func singleSizeBand(points []point) (Band, error) {
 		a, g = a+p.a/p.seconds, g+p.g/p.seconds
 	}
 	n := float64(len(points))
-	c := collectives.Class{Alpha: n / (2 * a), GBps: 1 / max(n/(2*max(g, minInverseGBps)), minInverseGBps)}
-	scale, err := slowdown(points, PathModel{{At: [3]collectives.Class{likelyCase: c}}})
+	c := schedule.Class{Alpha: n / (2 * a), GBps: 1 / max(n/(2*max(g, minInverseGBps)), minInverseGBps)}
+	scale, err := slowdown(points, PathModel{{At: [3]schedule.Class{likelyCase: c}}})
 	b := Band{UpTo: math.MaxInt64, Single: true}
 	for e, by := range map[scenario]float64{bestCase: scale / 2, likelyCase: scale, worstCase: 2 * scale} {
-		b.At[e] = collectives.Class{Alpha: c.Alpha * by, GBps: c.GBps / by}
+		b.At[e] = schedule.Class{Alpha: c.Alpha * by, GBps: c.GBps / by}
 	}
 	return b, err
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -31,7 +31,7 @@ func pairTestsOf(results []record.Result) (t pairTests) {
 		if r.Scope != record.PairScope || r.Error != "" {
 			continue
 		}
-		oneWay := r.Op == naming.WriteBandwidth || r.Op == collectives.Broadcast.String()
+		oneWay := r.Op == naming.WriteBandwidth || r.Op == schedule.Broadcast.String()
 		if oneWay && r.Bytes > largest {
 			rates, largest = nil, r.Bytes
 		}

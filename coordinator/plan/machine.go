@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -27,8 +27,8 @@ type PathModel []Band
 // Band is the part of a PathModel for messages of up to UpTo bytes.
 type Band struct {
 	UpTo        int64
-	At          [3]collectives.Class // by scenario
-	Alpha, GBps Range                // seconds and GB/s; separate ranges, whereas At varies both together
+	At          [3]schedule.Class // by scenario
+	Alpha, GBps Range             // seconds and GB/s; separate ranges, whereas At varies both together
 	// Single is set if only one message size was measured, which cannot separate α from B.
 	Single bool
 	// OpenAbove is the size of the largest measured collective if that shows only a lower bound of B, and otherwise 0.
@@ -44,7 +44,7 @@ func (c *Cluster) Described() *Machine {
 		}
 		b := Band{Alpha: latency.scaled(1e-6), GBps: Range{Low: gbps.Low * efficiency.Low * n, High: gbps.High * efficiency.High * n}}
 		for e := range b.At {
-			b.At[e] = collectives.Class{Alpha: scenario(e).value(b.Alpha, false), GBps: scenario(e).value(b.GBps, true)}
+			b.At[e] = schedule.Class{Alpha: scenario(e).value(b.Alpha, false), GBps: scenario(e).value(b.GBps, true)}
 		}
 		return PathModel{b}
 	}
@@ -90,13 +90,13 @@ func (e scenario) value(r Range, fast bool) float64 {
 	return r.Low
 }
 
-func (w PathModel) path(e scenario) collectives.Path {
-	return sliceutil.Map(w, func(b Band) collectives.Segment { return collectives.Segment{UpTo: b.UpTo, Class: b.At[e]} })
+func (w PathModel) path(e scenario) schedule.Path {
+	return sliceutil.Map(w, func(b Band) schedule.Segment { return schedule.Segment{UpTo: b.UpTo, Class: b.At[e]} })
 }
 
 // pathModel returns the model of a path for an algorithm and rank count: the measured one if there is one,
 // otherwise the described one.
-func (m *Machine) pathModel(path string, op collectives.Op, algorithm string, ranks int) (PathModel, error) {
+func (m *Machine) pathModel(path string, op schedule.Op, algorithm string, ranks int) (PathModel, error) {
 	described, field := m.Intra, "nvlink.gb_per_s"
 	if path == record.CrossScope {
 		described, field = m.Cross, "nic.gb_per_s"
@@ -113,7 +113,7 @@ func (m *Machine) pathModel(path string, op collectives.Op, algorithm string, ra
 }
 
 // fabric returns the simulator's input for an algorithm on a number of nodes.
-func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scenario) (f collectives.Fabric, err error) {
+func (m *Machine) fabric(op schedule.Op, algorithm string, nodes int, e scenario) (f schedule.Fabric, err error) {
 	if err := m.CheckNodes(nodes); err != nil {
 		return f, err
 	}
@@ -168,7 +168,7 @@ func (m *Machine) fabric(op collectives.Op, algorithm string, nodes int, e scena
 	return f, nil
 }
 
-// placement holds the slices of a collectives.Fabric. Fabrics share them, so they must not be changed.
+// placement holds the slices of a schedule.Fabric. Fabrics share them, so they must not be changed.
 type placement struct{ node, nic, leaf []int }
 
 // place assigns ranks to NVLink domains, NICs and leaves. ports is the number of NICs of a node.
@@ -198,13 +198,13 @@ func (m *Machine) networkOnly(nodes int) bool {
 }
 
 // freePath returns a path that takes no time to speak of.
-func freePath() collectives.Path { return collectives.Uniform(0, 1e12) }
+func freePath() schedule.Path { return schedule.Uniform(0, 1e12) }
 
 // layout returns the machine as the formulas see it, without leaf switches.
-func (m *Machine) layout(nodes int, f collectives.Fabric) collectives.Layout {
+func (m *Machine) layout(nodes int, f schedule.Fabric) schedule.Layout {
 	ranks := nodes * m.GPUs
 	domain := min(m.NVLink.Domain, ranks)
-	return collectives.Layout{Nodes: ranks / domain, PerNode: domain, NICs: max(1, domain*min(m.NICs, m.GPUs)/m.GPUs),
+	return schedule.Layout{Nodes: ranks / domain, PerNode: domain, NICs: max(1, domain*min(m.NICs, m.GPUs)/m.GPUs),
 		Intra: f.Intra, Cross: f.Cross, CombineGBps: f.CombineGBps, Rails: len(m.rails(nodes)), OnDevices: m.onDevices()}
 }
 

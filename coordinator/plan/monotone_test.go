@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // layouts are descriptions without ranges, so that a prediction takes one simulation.
@@ -19,7 +19,7 @@ var layouts = map[string]string{
 
 // likely returns the likely time of a case in seconds, and its number of pieces. Both are 0 if the case is too
 // large for a test.
-func likely(t *testing.T, m *Machine, op collectives.Op, algorithm string, bytes int64, nodes int) (seconds float64, pieces int) {
+func likely(t *testing.T, m *Machine, op schedule.Op, algorithm string, bytes int64, nodes int) (seconds float64, pieces int) {
 	t.Helper()
 	s, err := m.study(op, algorithm, bytes, nodes)
 	if err != nil {
@@ -40,9 +40,9 @@ func likely(t *testing.T, m *Machine, op collectives.Op, algorithm string, bytes
 }
 
 // every calls f with every operation and algorithm.
-func every(f func(op collectives.Op, algorithm string)) {
-	for _, op := range collectives.Ops() {
-		for _, algorithm := range collectives.Algorithms(op) {
+func every(f func(op schedule.Op, algorithm string)) {
+	for _, op := range schedule.Ops() {
+		for _, algorithm := range schedule.Algorithms(op) {
 			f(op, algorithm)
 		}
 	}
@@ -50,12 +50,12 @@ func every(f func(op collectives.Op, algorithm string)) {
 
 // comparableNodeCounts returns series of node counts on which an algorithm has the same structure. Halving,
 // doubling and trees change if the count is not a power of two, and rings on rails change if it is odd.
-func comparableNodeCounts(op collectives.Op, algorithm string) [][]int {
+func comparableNodeCounts(op schedule.Op, algorithm string) [][]int {
 	switch algorithm {
 	case "halving", "hier-halving", "doubling", "tree", "binomial":
 		return [][]int{{1, 2, 4, 8, 16}}
 	case "hierarchical":
-		if op == collectives.Broadcast || op == collectives.Reduce { // trees of nodes
+		if op == schedule.Broadcast || op == schedule.Reduce { // trees of nodes
 			return [][]int{{1, 2, 4, 8, 16}}
 		}
 	case "ring", "rails":
@@ -76,7 +76,7 @@ func TestMoreNodesAreNotFaster(t *testing.T) {
 	cases := 0
 	for name, text := range layouts {
 		m := mustRead(t, text).Described()
-		every(func(op collectives.Op, algorithm string) {
+		every(func(op schedule.Op, algorithm string) {
 			for _, size := range []int64{size / 64, size, 16 * size, 1024 * size} {
 				for _, all := range comparableNodeCounts(op, algorithm) {
 					last, at := 0.0, 0
@@ -108,7 +108,7 @@ func TestMoreBytesAreNotFaster(t *testing.T) {
 	cases := 0
 	for name, text := range layouts {
 		m := mustRead(t, text).Described()
-		every(func(op collectives.Op, algorithm string) {
+		every(func(op schedule.Op, algorithm string) {
 			for _, nodes := range []int{1, 2, 3, 8} {
 				last, at, cut := 0.0, int64(0), 0
 				for size := int64(1 << 10); size <= 1<<31; size = size * 9 / 4 {
@@ -144,7 +144,7 @@ func TestMoreNetworkIsNotSlower(t *testing.T) {
 			}
 			machines = append(machines, mustRead(t, text+field).Described())
 		}
-		every(func(op collectives.Op, algorithm string) {
+		every(func(op schedule.Op, algorithm string) {
 			for _, size := range []int64{64 << 10, 4 << 20, 256 << 20} {
 				last := 0.0
 				for i, field := range change { // slowest first
@@ -170,7 +170,7 @@ func TestMoreNetworkIsNotSlower(t *testing.T) {
 func TestIntervalsHoldTheirPoints(t *testing.T) {
 	vague := mustRead(t, "nodes: 4\ngpus_per_node: 4\nnvlink: {gb_per_s: 450}\nnic: {gb_per_s: [25, 50]}\n"+
 		"leaf: {nodes: 2, oversubscription: 2, latency_us: [0.5, 2]}\ncombine_gb_per_s: [500, 2000]\n").Described()
-	every(func(op collectives.Op, algorithm string) {
+	every(func(op schedule.Op, algorithm string) {
 		for _, size := range []int64{1 << 10, 1 << 20} {
 			p, err := vague.Predict(op, algorithm, RoundSize(op, size, 16), 4)
 			if err != nil {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 )
 
@@ -54,7 +54,7 @@ func (c *Cluster) ncclSystem(e scenario) ncclmodel.System {
 }
 
 // predictGroup predicts what NCCL takes on the described cluster. It does not use m.Measured.
-func (m *Machine) predictGroup(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
+func (m *Machine) predictGroup(op schedule.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
 	p := m.newPrediction(op, asked, nodes, g)
 	if err := m.checkNCCL(op, asked, nodes); err != nil {
 		return p, err
@@ -75,7 +75,7 @@ func (m *Machine) predictGroup(op collectives.Op, asked int64, nodes int, g nccl
 	return p, nil
 }
 
-func (c *Cluster) checkNCCL(op collectives.Op, bytes int64, nodes int) error {
+func (c *Cluster) checkNCCL(op schedule.Op, bytes int64, nodes int) error {
 	if err := c.CheckNodes(nodes); err != nil {
 		return err
 	}

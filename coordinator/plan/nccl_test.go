@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 )
 
@@ -14,7 +14,7 @@ const statedH100 = "nodes: 16\ngpus_per_node: 8\ngpu: H100\nnvlink: {gb_per_s: 4
 // predictChanged predicts an all_reduce on statedH100, with old replaced by new.
 func predictChanged(t *testing.T, bytes int64, old, new string) Prediction {
 	t.Helper()
-	p, err := mustRead(t, strings.Replace(statedH100, old, new, 1)).Described().PredictNCCL(collectives.AllReduce, bytes, 16)
+	p, err := mustRead(t, strings.Replace(statedH100, old, new, 1)).Described().PredictNCCL(schedule.AllReduce, bytes, 16)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,18 +67,18 @@ func TestWhatIsNotKnownWidensTheInterval(t *testing.T) {
 
 func TestEnginesRefuseWhatTheyLack(t *testing.T) {
 	m := mustRead(t, "nodes: 2\ngpus_per_node: 8\nnvlink: {gb_per_s: 450}\n").Described()
-	if _, err := m.PredictNCCL(collectives.AllReduce, 8, 1); err != nil {
+	if _, err := m.PredictNCCL(schedule.AllReduce, 8, 1); err != nil {
 		t.Errorf("one node needs no NIC: %v", err)
 	}
-	if _, err := m.PredictNCCL(collectives.AllReduce, 8, 2); !errors.Is(err, ErrDescription) {
+	if _, err := m.PredictNCCL(schedule.AllReduce, 8, 2); !errors.Is(err, ErrDescription) {
 		t.Errorf("two nodes without a NIC: %v", err)
 	}
-	if _, _, err := mustRead(t, statedH100+"sharp: true\n").Described().Fastest(collectives.AllReduce, 8, 2); !errors.Is(err, ErrDescription) {
+	if _, _, err := mustRead(t, statedH100+"sharp: true\n").Described().Fastest(schedule.AllReduce, 8, 2); !errors.Is(err, ErrDescription) {
 		t.Errorf("the native engine with SHARP: %v", err)
 	}
 }
 
 // PredictNCCL predicts what NCCL takes on the described cluster. It does not use m.Measured.
-func (m *Machine) PredictNCCL(op collectives.Op, asked int64, nodes int) (Prediction, error) {
+func (m *Machine) PredictNCCL(op schedule.Op, asked int64, nodes int) (Prediction, error) {
 	return m.predictGroup(op, asked, nodes, ncclmodel.Group{})
 }

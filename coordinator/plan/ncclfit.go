@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -32,7 +32,7 @@ type ncclFit struct {
 
 	// Each prediction needs these, so they are derived from the points only once.
 	byRun   [][]ncclPoint
-	erratic map[collectives.Op]sizeRange
+	erratic map[schedule.Op]sizeRange
 
 	guessed      [linkCount]bool // the line rate is not stated
 	hasPairTests bool
@@ -47,7 +47,7 @@ type ncclFit struct {
 // ncclPoint is a case that NCCL ran. Its time is that of a cell.
 type ncclPoint struct {
 	record.ModelPoint
-	op       collectives.Op
+	op       schedule.Op
 	extremes Range   // seconds, including the confidence intervals
 	groups   int     // that ran side by side on each node
 	residual float64 // ln(measured / fitted)
@@ -61,7 +61,7 @@ func isNCCLCollective(r record.Result) bool {
 func (s *sample) points() (points []ncclPoint, skipped []string) {
 	skipped = slices.Clone(s.skipped)
 	for _, c := range s.cells {
-		op, err := collectives.ParseOp(c.Op)
+		op, err := schedule.ParseOp(c.Op)
 		nodes, groups := c.Nodes, 1
 		switch c.Scope {
 		case record.IntraScope:

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
@@ -54,7 +54,7 @@ func alpsMicroseconds() map[int][]float64 {
 	}
 }
 
-func ncclResult(op collectives.Op, nodes, gpus int, bytes int64, seconds float64) record.Result {
+func ncclResult(op schedule.Op, nodes, gpus int, bytes int64, seconds float64) record.Result {
 	return record.Result{
 		Format: 1, Op: op.String(), Engine: record.NCCLEngine, Scope: record.GlobalScope, Nodes: nodes, Ranks: nodes * gpus, Groups: 1,
 		Bytes: bytes, Seconds: []float64{seconds}, Effective: map[string]string{record.GPUModel: "NVIDIA GH200 120GB"},
@@ -64,7 +64,7 @@ func ncclResult(op collectives.Op, nodes, gpus int, bytes int64, seconds float64
 func alpsResults(counts ...int) (all []record.Result) {
 	for _, nodes := range counts {
 		for i, us := range alpsMicroseconds()[nodes] {
-			if r := ncclResult(collectives.AllReduce, nodes, 4, 8<<(i%30), us*1e-6); us > 0 {
+			if r := ncclResult(schedule.AllReduce, nodes, 4, 8<<(i%30), us*1e-6); us > 0 {
 				r.InPlace = i >= 30
 				all = append(all, r)
 			}
@@ -82,7 +82,7 @@ func mustFitNCCL(t *testing.T, results []record.Result, layout *Cluster) *ncclFi
 	return f
 }
 
-func (f *ncclFit) mustPredict(t *testing.T, op collectives.Op, bytes int64, nodes int) Prediction {
+func (f *ncclFit) mustPredict(t *testing.T, op schedule.Op, bytes int64, nodes int) Prediction {
 	t.Helper()
 	p, err := f.predict(op, bytes, nodes, ncclmodel.Group{})
 	if err != nil {
@@ -100,7 +100,7 @@ func TestLikeAlps(t *testing.T) {
 	f := mustFitNCCL(t, alpsResults(1, 2, 4, 8), nil)
 	inside := 0
 	for _, r := range alpsResults(64, 256) {
-		p, took := f.mustPredict(t, collectives.AllReduce, r.Bytes, r.Nodes), r.Seconds[0]
+		p, took := f.mustPredict(t, schedule.AllReduce, r.Bytes, r.Nodes), r.Seconds[0]
 		t.Logf("%s on %d nodes, %s: predicted / measured %.2f", textfmt.Size(r.Bytes), r.Nodes, p.Algorithm, p.Seconds/took)
 		factor := 2.0
 		if r.Nodes == 256 && r.Bytes > 8 && r.Bytes < 2<<30 {
@@ -118,15 +118,15 @@ func TestLikeAlps(t *testing.T) {
 		t.Error("expected 80 %")
 	}
 	for _, r := range slices.DeleteFunc(alpsResults(1, 4), func(r record.Result) bool { return r.InPlace }) { // as in the grid
-		if p := f.mustPredict(t, collectives.AllReduce, r.Bytes, r.Nodes); r.Seconds[0] < p.Low || r.Seconds[0] > p.High {
+		if p := f.mustPredict(t, schedule.AllReduce, r.Bytes, r.Nodes); r.Seconds[0] < p.Low || r.Seconds[0] > p.High {
 			t.Errorf("a measured case took %g s: %+v", r.Seconds[0], p)
 		}
 	}
-	erratic, calm := f.mustPredict(t, collectives.AllReduce, 512<<10, 16), f.mustPredict(t, collectives.AllReduce, 4<<30, 16)
+	erratic, calm := f.mustPredict(t, schedule.AllReduce, 512<<10, 16), f.mustPredict(t, schedule.AllReduce, 4<<30, 16)
 	if erratic.High/erratic.Low < 3 || !strings.Contains(erratic.Note, "erratic") || calm.High/calm.Low > 1.5 || calm.Note != "" {
 		t.Errorf("erratic: %+v\ncalm: %+v", erratic, calm)
 	}
-	if p := f.mustPredict(t, collectives.AllToAll, 1<<30, 4); len(p.Extrapolated) != 1 {
+	if p := f.mustPredict(t, schedule.AllToAll, 1<<30, 4); len(p.Extrapolated) != 1 {
 		t.Errorf("an operation that was not measured: %+v", p)
 	}
 }
@@ -144,8 +144,8 @@ func TestLikeTwoNodes(t *testing.T) {
 			settled = mustFitNCCL(t, alpsResults(counts...), stated)
 		}
 		for _, nodes := range []int{8, 64} {
-			p, took := f.mustPredict(t, collectives.AllReduce, 4<<30, nodes), alpsMicroseconds()[nodes][29]*1e-6
-			narrow := settled.mustPredict(t, collectives.AllReduce, 4<<30, nodes)
+			p, took := f.mustPredict(t, schedule.AllReduce, 4<<30, nodes), alpsMicroseconds()[nodes][29]*1e-6
+			narrow := settled.mustPredict(t, schedule.AllReduce, 4<<30, nodes)
 			if took < max(p.Low, narrow.Low) || took > min(p.High, narrow.High) || narrow.High/narrow.Low > 2.5 {
 				t.Errorf("from %d nodes: %d took %g s: %+v; with the ports %+v", counts, nodes, took, p, narrow)
 			}
@@ -164,23 +164,23 @@ func TestFitFindsTheLinks(t *testing.T) {
 	var results []record.Result
 	for _, nodes := range []int{1, 2, 4, 8} {
 		for bytes := int64(8); bytes <= 8<<30; bytes *= 4 {
-			seconds := truth.Estimate(collectives.AllReduce, bytes, nodes).Seconds
-			results = append(results, ncclResult(collectives.AllReduce, nodes, 8, bytes, seconds))
+			seconds := truth.Estimate(schedule.AllReduce, bytes, nodes).Seconds
+			results = append(results, ncclResult(schedule.AllReduce, nodes, 8, bytes, seconds))
 		}
 	}
 	results[40].Seconds[0] *= 10
 	f := mustFitNCCL(t, results, c)
 	near(t, "NIC efficiency", f.system.Links.NICEfficiency, truth.Links.NICEfficiency, 0.03)
 	near(t, "NIC latency", f.system.Links.NICLatency, truth.Links.NICLatency, 0.05)
-	p := f.mustPredict(t, collectives.AllToAll, 8<<30, 64)
-	near(t, "alltoall", p.Seconds, truth.Estimate(collectives.AllToAll, 8<<30, 64).Seconds, 0.05)
+	p := f.mustPredict(t, schedule.AllToAll, 8<<30, 64)
+	near(t, "alltoall", p.Seconds, truth.Estimate(schedule.AllToAll, 8<<30, 64).Seconds, 0.05)
 	if p.bottleneck() != "leaf uplinks" {
 		t.Errorf("bottleneck %q", p.bottleneck())
 	}
 }
 
 func TestOneNodeSaysNothingAboutTheNetwork(t *testing.T) {
-	if _, err := mustFitNCCL(t, alpsResults(1), nil).predict(collectives.AllReduce, 1<<20, 2, ncclmodel.Group{}); !errors.Is(err, ErrRequest) {
+	if _, err := mustFitNCCL(t, alpsResults(1), nil).predict(schedule.AllReduce, 1<<20, 2, ncclmodel.Group{}); !errors.Is(err, ErrRequest) {
 		t.Errorf("error %v", err)
 	}
 }
@@ -200,7 +200,7 @@ func acceptance(engine, algorithm string) []record.Result {
 	const bytes = 8 << 30
 	groups := func(scope string, nodes int, busbw float64) record.Result {
 		seconds := bytes * (2 - 2/float64(8*nodes)) / busbw / 1e9
-		r := ncclResult(collectives.AllReduce, nodes, 8, bytes, 4*seconds)
+		r := ncclResult(schedule.AllReduce, nodes, 8, bytes, 4*seconds)
 		r.Verb, r.Engine, r.Algorithm, r.Scope, r.Nodes, r.Groups = record.AcceptVerb, engine, algorithm, scope, 16, 16/nodes
 		r.RankP50 = slices.Repeat([]float64{seconds}, 128)
 		r.RankP50[0] *= 4
@@ -219,7 +219,7 @@ func acceptance(engine, algorithm string) []record.Result {
 func TestLikeAcceptance(t *testing.T) {
 	for engine, algorithm := range map[string]string{record.NCCLEngine: "nccl", record.NativeEngine: "hierarchical"} {
 		q := Request{
-			Like: acceptance(engine, algorithm), Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
+			Like: acceptance(engine, algorithm), Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{record.BestAlgorithm},
 			Nodes: []int{16}, Sizes: []int64{1 << 20, 8 << 30},
 		}
 		r, err := q.Run(t.Context())
@@ -238,7 +238,7 @@ func TestLikeAcceptance(t *testing.T) {
 
 // Two sizes fit a line exactly, which says nothing about its error.
 func TestTwoNoisyPointsGiveARange(t *testing.T) {
-	results := chosen(measured(t, collectives.Uniform(9e-6, 3), "cross", []int{3}, 0), map[int64]string{1 << 10: "ring", 4 << 20: "ring"})
+	results := chosen(measured(t, schedule.Uniform(9e-6, 3), "cross", []int{3}, 0), map[int64]string{1 << 10: "ring", 4 << 20: "ring"})
 	for _, r := range results {
 		r.Seconds[0] *= 1.16
 	}
@@ -247,7 +247,7 @@ func TestTwoNoisyPointsGiveARange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for nodes, least := range map[int]float64{3: 1.3, 512: 4} {
-		if p, err := m.Predict(collectives.AllReduce, "ring", 16<<20, nodes); err != nil || p.High/p.Low < least {
+		if p, err := m.Predict(schedule.AllReduce, "ring", 16<<20, nodes); err != nil || p.High/p.Low < least {
 			t.Errorf("%d nodes: %g to %g s, %v", nodes, p.Low, p.High, err)
 		}
 	}
@@ -273,7 +273,7 @@ func TestEveryProfilePredicts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := c.Described().PredictNCCL(collectives.AllReduce, 8<<30, c.Nodes)
+		p, err := c.Described().PredictNCCL(schedule.AllReduce, 8<<30, c.Nodes)
 		if err != nil || c.GPU == "" || (builtin.NICs != nil) != (c.Nodes > 1) || p.busbw(p.Seconds) > 1.25*c.NVLink.GBps.High {
 			t.Errorf("%s: %+v, %+v, %v", name, c, p, err)
 		}

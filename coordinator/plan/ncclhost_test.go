@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -43,8 +43,8 @@ func publishedPCIe(t *testing.T) map[string][][]record.Result {
 	return all
 }
 
-func mustParseOp(t *testing.T, name string) collectives.Op {
-	op, err := collectives.ParseOp(name)
+func mustParseOp(t *testing.T, name string) schedule.Op {
+	op, err := schedule.ParseOp(name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,7 +66,7 @@ func TestLikeCoversPublishedPCIeHosts(t *testing.T) {
 				layouts = map[string]*Cluster{"from the log": nil, "with --network": frontera.withPorts(t, run)}
 			}
 			for basis, layout := range layouts {
-				f, err := fitNCCL(newSample(run, record.NCCLEngine, []collectives.Op{mustParseOp(t, run[0].Op)}), layout)
+				f, err := fitNCCL(newSample(run, record.NCCLEngine, []schedule.Op{mustParseOp(t, run[0].Op)}), layout)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -99,7 +99,7 @@ func TestLikeCoversPublishedPCIeHosts(t *testing.T) {
 
 func TestOnlyMeasuredHostsLoseTheirMargin(t *testing.T) {
 	logs := func(gpus, nodes int, largest int64) []record.Result {
-		all := newHiddenCluster(t, "L40S", gpus, 16, record.Network{Ports: 1, Gbps: 200}).logs(collectives.AllReduce, nodes)
+		all := newHiddenCluster(t, "L40S", gpus, 16, record.Network{Ports: 1, Gbps: 200}).logs(schedule.AllReduce, nodes)
 		return sliceutil.Filter(all, func(r record.Result) bool { return r.Bytes <= largest })
 	}
 	const design = "{nodes: 4, gpu: L40S, gpus_per_node: 4, nics_per_node: 1, nvlink: {gb_per_s: 16}, nic: {gb_per_s: 25}}"
@@ -126,7 +126,7 @@ func TestOnlyMeasuredHostsLoseTheirMargin(t *testing.T) {
 		if c.whatIf != "" {
 			f = f.appliedTo(*mustRead(t, c.whatIf), mustRead(t, c.measured))
 		}
-		if p := f.mustPredict(t, collectives.AllReduce, 4<<30, 32); (p.High > 3*p.Seconds) != c.wide {
+		if p := f.mustPredict(t, schedule.AllReduce, 4<<30, 32); (p.High > 3*p.Seconds) != c.wide {
 			t.Errorf("%s: %.3g s, up to %.3g s; expected a wide range: %t", name, p.Seconds, p.High, c.wide)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -21,7 +21,7 @@ type measuredRun []ncclPoint
 const trustedDoublings = 3
 
 // predict returns the prediction of the fitted cluster, with a range that covers its rivals.
-func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
+func (f *ncclFit) predict(op schedule.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
 	var all []Prediction
 	for _, fit := range append([]*ncclFit{f}, f.rivals...) {
 		p, err := fit.predictAlone(op, asked, nodes, g)
@@ -38,7 +38,7 @@ func (f *ncclFit) predict(op collectives.Op, asked int64, nodes int, g ncclmodel
 }
 
 // predictAlone returns the fitted model's time, corrected by what the model missed in the nearest measurements.
-func (f *ncclFit) predictAlone(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
+func (f *ncclFit) predictAlone(op schedule.Op, asked int64, nodes int, g ncclmodel.Group) (Prediction, error) {
 	m := f.machine
 	p := m.newPrediction(op, asked, nodes, g)
 	if f.noNetwork && (p.Ranks > m.NVLink.Domain || g.Domains > 1) {
@@ -83,7 +83,7 @@ func (f *ncclFit) predictAlone(op collectives.Op, asked int64, nodes int, g nccl
 		p.High *= max(1, system.Estimate(op, p.Bytes, nodes).Seconds/model.Seconds)
 	}
 	hasMoreRanks := len(runs) == 0 || nodes > runs[len(runs)-1][0].Nodes
-	if op == collectives.SendRecv && hasMoreRanks && cmp.Or(g.Domains, system.Domains(nodes)) > 1 {
+	if op == schedule.SendRecv && hasMoreRanks && cmp.Or(g.Domains, system.Domains(nodes)) > 1 {
 		p.High = max(p.High, p.High*model.Shares.Latency+ncclmodel.OneChannelSeconds(p.Bytes))
 	}
 	if hasMoreRanks || isOtherDesign {
@@ -109,7 +109,7 @@ func (f *ncclFit) noteErraticSizes(p *Prediction, asked int64) {
 
 // runsLike returns the runs of op that a prediction for nodes rests on: that of the same nodes, the two around it, or
 // the two nearest. Runs within an NVLink domain say nothing about the network, and the reverse.
-func (f *ncclFit) runsLike(op collectives.Op, nodes int) (runs []measuredRun) {
+func (f *ncclFit) runsLike(op schedule.Op, nodes int) (runs []measuredRun) {
 	m := f.machine
 	inDomain := func(nodes int) bool { return nodes*m.GPUs <= m.NVLink.Domain }
 	for _, run := range f.byRun {
@@ -205,8 +205,8 @@ func (f *ncclFit) deviation(system ncclmodel.System, p *Prediction, seconds floa
 type sizeRange struct{ from, to int64 }
 
 // erraticSizes returns the range of sizes that took over 1.5 times as long as a larger size, for each operation that has any.
-func erraticSizes(runs [][]ncclPoint) map[collectives.Op]sizeRange {
-	all := map[collectives.Op]sizeRange{}
+func erraticSizes(runs [][]ncclPoint) map[schedule.Op]sizeRange {
+	all := map[schedule.Op]sizeRange{}
 	for _, run := range runs {
 		fastest := math.Inf(1) // of the larger sizes
 		for _, p := range slices.Backward(run) {

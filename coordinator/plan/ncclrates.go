@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/hardware"
 	"busbw/reports/sliceutil"
@@ -87,7 +87,7 @@ func (f *ncclFit) twoDomainAlgorithms() []ncclmodel.TwoDomains {
 
 // measuredTwoDomains reports whether the choice among twoDomainAlgorithms affects the fit.
 func (f *ncclFit) measuredTwoDomains() bool {
-	return slices.ContainsFunc(f.peaks(), func(p ncclPoint) bool { return p.op == collectives.AllReduce && f.domainsOf(&p) == 2 })
+	return slices.ContainsFunc(f.peaks(), func(p ncclPoint) bool { return p.op == schedule.AllReduce && f.domainsOf(&p) == 2 })
 }
 
 // knowsInnerLink reports whether the description or the GPU's name gives the rate between GPUs.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -46,7 +46,7 @@ func seededCluster(t *testing.T, random *rand.Rand) hiddenCluster {
 }
 
 // logs returns runs of op from 1 KiB to 4 GiB, with 2 % of noise.
-func (h hiddenCluster) logs(op collectives.Op, counts ...int) (all []record.Result) {
+func (h hiddenCluster) logs(op schedule.Op, counts ...int) (all []record.Result) {
 	random := rand.New(rand.NewPCG(3, 4))
 	for _, nodes := range counts {
 		for bytes := int64(1 << 10); bytes <= 4<<30; bytes *= 4 {
@@ -79,7 +79,7 @@ func TestLikeCoversSeededClusters(t *testing.T) {
 		for seed := range seeds {
 			h := seededCluster(t, rand.New(rand.NewPCG(uint64(seed), 1)))
 			counts := [][]int{{2}, {1, 2}, {4}, {2, 4}, {2}}[seed%5]
-			logs := h.logs(collectives.AllReduce, counts...)
+			logs := h.logs(schedule.AllReduce, counts...)
 			var layout *Cluster
 			if statesPorts {
 				layout = h.withPorts(t, logs)
@@ -92,11 +92,11 @@ func TestLikeCoversSeededClusters(t *testing.T) {
 			}
 			for _, nodes := range slices.DeleteFunc([]int{1, 2, 4, 16}, func(n int) bool { return slices.Contains(counts, n) }) {
 				for _, bytes := range []int64{1 << 20, 64 << 20, 4 << 30} {
-					p, err := f.predict(collectives.AllReduce, bytes, nodes, ncclmodel.Group{})
+					p, err := f.predict(schedule.AllReduce, bytes, nodes, ncclmodel.Group{})
 					if err != nil {
 						t.Fatal(err)
 					}
-					truth := h.system.Estimate(collectives.AllReduce, bytes, nodes).Seconds
+					truth := h.system.Estimate(schedule.AllReduce, bytes, nodes).Seconds
 					widths, errs = append(widths, p.High/p.Low), append(errs, math.Abs(p.Seconds/truth-1))
 					if p.Low <= truth && truth <= p.High {
 						inside++
@@ -128,13 +128,13 @@ func TestOnlyDeterminedRatesAreFitted(t *testing.T) {
 		{hgx, []int{2}, true, assumedLabel, fittedLabel, "NIC"},
 		{hgx, []int{4}, false, assumedLabel, fittedLabel, "NIC"},
 	} {
-		logs := c.logs(collectives.AllReduce, c.counts...)
+		logs := c.logs(schedule.AllReduce, c.counts...)
 		var layout *Cluster
 		if c.statesPorts {
 			layout = c.withPorts(t, logs)
 		}
 		f := mustFitNCCL(t, logs, layout)
-		p, err := f.predict(collectives.AllReduce, 4<<30, 8, ncclmodel.Group{})
+		p, err := f.predict(schedule.AllReduce, 4<<30, 8, ncclmodel.Group{})
 		if err != nil || f.labelOf(innerLink) != c.inner || f.labelOf(networkLink) != c.network || p.bottleneck() != c.bottleneck {
 			t.Errorf("%s from %d, ports %t: %q; bottleneck %s; %v", c.gpu, c.counts, c.statesPorts, f.constantFacts(), p.bottleneck(), err)
 		}
@@ -154,12 +154,12 @@ func TestPeakDecidesTheRate(t *testing.T) {
 func TestDipStaysAtItsSize(t *testing.T) {
 	h := newHiddenCluster(t, "B300", 8, 900, record.Network{Ports: 16, Gbps: 400})
 	for _, dip := range []int64{4 << 20, 16 << 20, 64 << 20} {
-		logs := h.logs(collectives.AllReduce, 1, 2)
+		logs := h.logs(schedule.AllReduce, 1, 2)
 		even := mustFitNCCL(t, logs, h.withPorts(t, logs))
 		logs[slices.IndexFunc(logs, func(r record.Result) bool { return r.Nodes == 2 && r.Bytes == dip })].Seconds[0] *= 2.5
 		dipped, fewer := mustFitNCCL(t, logs, h.withPorts(t, logs)), 0.0
 		for _, nodes := range []int{4, 16, 64} {
-			got, want := dipped.mustPredict(t, collectives.AllReduce, 4<<30, nodes), even.mustPredict(t, collectives.AllReduce, 4<<30, nodes)
+			got, want := dipped.mustPredict(t, schedule.AllReduce, 4<<30, nodes), even.mustPredict(t, schedule.AllReduce, 4<<30, nodes)
 			near(t, fmt.Sprintf("dip at %d B, %d nodes", dip, nodes), got.Seconds, want.Seconds, 0.03)
 			if got.Seconds < fewer {
 				t.Errorf("dip at %d B: %d nodes take %g s, and fewer %g s", dip, nodes, got.Seconds, fewer)
@@ -177,8 +177,8 @@ func TestSendRecvMayLoseAChannel(t *testing.T) {
 		mayHalve bool
 	}{{400, 8, true}, {400, 4, false}, {25, 8, false}} {
 		h := newHiddenCluster(t, "H200", 8, 450, record.Network{Ports: 8, Gbps: c.gbps})
-		logs := h.logs(collectives.SendRecv, 2, 4)
-		p := mustFitNCCL(t, logs, h.withPorts(t, logs)).mustPredict(t, collectives.SendRecv, 4<<30, c.nodes)
+		logs := h.logs(schedule.SendRecv, 2, 4)
+		p := mustFitNCCL(t, logs, h.withPorts(t, logs)).mustPredict(t, schedule.SendRecv, 4<<30, c.nodes)
 		if mayHalve := p.High > 1.9*p.Seconds; mayHalve != c.mayHalve {
 			t.Errorf("%+v: %g s, at most %g s", c, p.Seconds, p.High)
 		}
@@ -188,7 +188,7 @@ func TestSendRecvMayLoseAChannel(t *testing.T) {
 // Eight groups of scope cross divide one port, and ranks that take turns in a pair test do not multiply it.
 func TestNCCLFitCountsASharedPortOnce(t *testing.T) {
 	h := newHiddenCluster(t, "H200", 8, 450, record.Network{Ports: 1, Gbps: 400})
-	cross := newHiddenCluster(t, "H200", 1, 450, record.Network{Ports: 1, Gbps: 50}).logs(collectives.AllReduce, 4)
+	cross := newHiddenCluster(t, "H200", 1, 450, record.Network{Ports: 1, Gbps: 50}).logs(schedule.AllReduce, 4)
 	for i := range cross {
 		cross[i].Scope, cross[i].Groups = record.CrossScope, 8
 	}
@@ -205,7 +205,7 @@ func TestRisingCurveBoundsTheRateFromBelow(t *testing.T) {
 	for _, nodes := range []int{2, 8, 64} {
 		for _, largest := range []int64{1 << 20, 8 << 20, 32 << 20} {
 			f := mustFitNCCL(t, slices.DeleteFunc(alpsResults(nodes), func(r record.Result) bool { return r.Bytes > largest }), nil)
-			p, took := f.mustPredict(t, collectives.AllReduce, 4<<30, nodes), alpsMicroseconds()[nodes][29]*1e-6
+			p, took := f.mustPredict(t, schedule.AllReduce, 4<<30, nodes), alpsMicroseconds()[nodes][29]*1e-6
 			if took < p.Low || took > p.High || f.labelOf(networkLink) != unknownLabel {
 				t.Errorf("%d nodes up to %d B: took %g s, predicted %g to %g; %s", nodes, largest, took, p.Low, p.High, f.labelOf(networkLink))
 			}
@@ -215,7 +215,7 @@ func TestRisingCurveBoundsTheRateFromBelow(t *testing.T) {
 
 func TestStatedPortsThatExplainNothing(t *testing.T) {
 	h := newHiddenCluster(t, "H200", 8, 450, record.Network{Ports: 1, Gbps: 25})
-	logs := h.logs(collectives.AllReduce, 2)
+	logs := h.logs(schedule.AllReduce, 2)
 	for gbps, want := range map[float64]bool{25: false, 400: true} {
 		h.ports.Gbps = gbps
 		if f := mustFitNCCL(t, logs, h.withPorts(t, logs)); f.missesStatedPorts() != want || (f.labelOf(networkLink) == unknownLabel) != want {
@@ -236,7 +236,7 @@ func TestWhatIfTakesNoShareOfAGuessedRate(t *testing.T) {
 		{hiddenCluster: lab},
 		{hiddenCluster: hgx, described: true},
 	} {
-		logs := c.logs(collectives.AllReduce, 1, 2)
+		logs := c.logs(schedule.AllReduce, 1, 2)
 		q := allReduceOn(c.withPorts(t, logs), 4)
 		q.Like, q.Sizes, q.WhatIf = logs, []int64{4 << 30}, mustRead(t, statedH100)
 		if !c.described {
@@ -254,7 +254,7 @@ func TestWhatIfTakesNoShareOfAGuessedRate(t *testing.T) {
 
 func TestPortsThatTheResultsExceed(t *testing.T) {
 	h := newHiddenCluster(t, "RTX 4090", 2, 8, record.Network{Ports: 1, Gbps: 25})
-	logs := h.logs(collectives.AllReduce, 2)
+	logs := h.logs(schedule.AllReduce, 2)
 	h.ports.Gbps = 10
 	q := allReduceOn(h.withPorts(t, logs), 4)
 	q.Like = logs
@@ -267,7 +267,7 @@ func TestPortsThatTheResultsExceed(t *testing.T) {
 // One run that has reached its rate shows the network, although another ends early.
 func TestShortRunLeavesNoShownRateOpen(t *testing.T) {
 	h := newHiddenCluster(t, "H200", 8, 450, record.Network{Ports: 8, Gbps: 100})
-	logs := slices.DeleteFunc(h.logs(collectives.AllReduce, 4, 8), func(r record.Result) bool { return r.Nodes == 8 && r.Bytes > 1<<20 })
+	logs := slices.DeleteFunc(h.logs(schedule.AllReduce, 4, 8), func(r record.Result) bool { return r.Nodes == 8 && r.Bytes > 1<<20 })
 	if f := mustFitNCCL(t, logs, nil); f.labelOf(networkLink) != fittedLabel {
 		t.Errorf("%q", f.constantFacts())
 	}

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/render"
@@ -46,10 +46,10 @@ func leaveRateOpen(fits []Fit, points []point, described PathModel) error {
 		if fits[i].Path == record.CrossScope {
 			fastest = hardware.FastestPortGbps() / 8
 		}
-		b.At[likelyCase] = collectives.Class{GBps: reached} // that rate includes the latency
+		b.At[likelyCase] = schedule.Class{GBps: reached} // that rate includes the latency
 		if described != nil {
 			fastest = described[0].At[bestCase].GBps
-			b.At[likelyCase] = collectives.Class{Alpha: last.At[likelyCase].Alpha, GBps: max(reached, described[0].At[likelyCase].GBps)}
+			b.At[likelyCase] = schedule.Class{Alpha: last.At[likelyCase].Alpha, GBps: max(reached, described[0].At[likelyCase].GBps)}
 		}
 		b.GBps = Range{Low: reached, High: max(reached, fastest)}
 		b.At[worstCase].GBps, b.At[bestCase].GBps = b.GBps.Low, b.GBps.High
@@ -59,7 +59,7 @@ func leaveRateOpen(fits []Fit, points []point, described PathModel) error {
 }
 
 // hasOpenRate reports whether a case needs a bandwidth that the measurements do not determine.
-func (m *Machine) hasOpenRate(op collectives.Op, algorithm string, bytes int64, nodes int) bool {
+func (m *Machine) hasOpenRate(op schedule.Op, algorithm string, bytes int64, nodes int) bool {
 	return slices.ContainsFunc(m.measuredPaths(op, algorithm, nodes), func(p measuredPath) bool {
 		above := p.model[len(p.model)-1].OpenAbove
 		return above > 0 && bytes > above

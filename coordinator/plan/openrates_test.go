@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
 	"busbw/reports/stats"
@@ -25,12 +25,12 @@ func TestLikeClaimsNoRateFromSmallSizes(t *testing.T) {
 			scope, nodes = record.IntraScope, 1
 		}
 		largest := []int64{1 << 10, 8 << 10, 256 << 10, 16 << 20}[seed%4]
-		results := slices.DeleteFunc(measured(t, collectives.Uniform(alpha, gbps), scope, []int{ranks}, 0),
+		results := slices.DeleteFunc(measured(t, schedule.Uniform(alpha, gbps), scope, []int{ranks}, 0),
 			func(x record.Result) bool { return x.Bytes > largest })
 		for i := range results {
 			results[i].Seconds = []float64{results[i].Seconds[0] * (1 + noise*(2*r.Float64()-1))}
 		}
-		q := Request{Like: results, Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{"ring"},
+		q := Request{Like: results, Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"ring"},
 			Nodes: []int{nodes}, Sizes: []int64{largest, size}}
 		report, err := q.Run(t.Context())
 		if err != nil {
@@ -56,7 +56,7 @@ func TestLikeClaimsNoRateFromSmallSizes(t *testing.T) {
 
 // A described rate stands in for the one that small sizes do not show.
 func TestLikeAssumesTheDescribedRate(t *testing.T) {
-	results := slices.DeleteFunc(measured(t, collectives.Uniform(5e-6, 10), record.CrossScope, []int{4}, -0.02),
+	results := slices.DeleteFunc(measured(t, schedule.Uniform(5e-6, 10), record.CrossScope, []int{4}, -0.02),
 		func(r record.Result) bool { return r.Bytes > 1<<10 })
 	layout := mustRead(t, "nodes: 4\ngpus_per_node: 1\nnic: {gb_per_s: 12.5, efficiency: 0.8}\n")
 	given := record.Result{Algorithm: "ring", Bytes: 256 << 20, Nodes: 4}

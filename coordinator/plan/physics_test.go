@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
@@ -42,7 +42,7 @@ func wholeDomains(m *Machine) (counts []int) {
 }
 
 // busbwBound returns the most that the links allow, in GB/s of bus bandwidth. It does not use the model's formulas.
-func busbwBound(m *Machine, op collectives.Op, nodes int) float64 {
+func busbwBound(m *Machine, op schedule.Op, nodes int) float64 {
 	n, local := float64(nodes*m.GPUs), float64(min(nodes*m.GPUs, m.NVLink.Domain))
 	nvlink, nic := m.NVLink.GBps.High, m.NIC.GBps.High*float64(m.NICs)/float64(m.GPUs) // per GPU
 	if n > local {
@@ -50,21 +50,21 @@ func busbwBound(m *Machine, op collectives.Op, nodes int) float64 {
 	}
 	others, far := (n-1)/n, (n-local)/n // a division by zero is not a bound
 	switch {
-	case op == collectives.SendRecv && n == local && m.NCCLSystem().GPU == ncclmodel.AMD:
+	case op == schedule.SendRecv && n == local && m.NCCLSystem().GPU == ncclmodel.AMD:
 		return nvlink / (n - 1)
-	case op == collectives.AllReduce && m.SHARP.Yes && n > local:
+	case op == schedule.AllReduce && m.SHARP.Yes && n > local:
 		return 2 * others * min(nvlink, local*nic)
-	case op == collectives.AllReduce && n > local:
+	case op == schedule.AllReduce && n > local:
 		return 2 * others * min(nvlink, local*nic/(2*far))
-	case op == collectives.AllReduce:
+	case op == schedule.AllReduce:
 		return 2 * others * nvlink
 	case n == local:
 		return nvlink
-	case op == collectives.Broadcast, op == collectives.Reduce:
+	case op == schedule.Broadcast, op == schedule.Reduce:
 		return min(nvlink, local*nic)
-	case op == collectives.SendRecv:
+	case op == schedule.SendRecv:
 		return max(nic, m.NIC.GBps.High)
-	case op == collectives.AllToAll:
+	case op == schedule.AllToAll:
 		return min(nvlink, others*nic/far)
 	}
 	return min(nvlink, others*local*nic/far)
@@ -72,7 +72,7 @@ func busbwBound(m *Machine, op collectives.Op, nodes int) float64 {
 
 func TestPhysics(t *testing.T) {
 	for _, m := range everyMachine(t) {
-		for _, op := range collectives.Ops() {
+		for _, op := range schedule.Ops() {
 			slowest := map[int64]float64{} // by size, of two domains or more
 			for _, nodes := range wholeDomains(m) {
 				half := 0.0
@@ -108,12 +108,12 @@ func TestLikeKeepsTheBounds(t *testing.T) {
 	for _, m := range everyMachine(t) {
 		counts := wholeDomains(m)
 		var results []record.Result
-		for _, op := range collectives.Ops() {
+		for _, op := range schedule.Ops() {
 			p, _ := m.PredictNCCL(op, 8<<30, counts[min(1, len(counts)-1)])
 			results = append(results, ncclResult(op, p.Nodes, m.GPUs, p.Bytes, p.Low*1.001))
 		}
 		f := mustFitNCCL(t, results, &m.Cluster)
-		for _, op := range collectives.Ops() {
+		for _, op := range schedule.Ops() {
 			for _, nodes := range counts {
 				p, err := f.predict(op, 16<<30, nodes, ncclmodel.Group{})
 				if bound := busbwBound(m, op, nodes); err != nil || p.busbw(p.Low) > bound*1.0001 || p.Low > p.Seconds || p.Seconds >= p.High {
@@ -136,7 +136,7 @@ func TestSHARPSendsTheDataOnce(t *testing.T) {
 // Measurements of one design do not hide what another lacks, and SHARP's gain is not promised.
 func TestWhatIfIsNotRefitted(t *testing.T) {
 	measured := mustRead(t, statedH100)
-	p, _ := measured.Described().PredictNCCL(collectives.AllReduce, 8<<30, 4)
+	p, _ := measured.Described().PredictNCCL(schedule.AllReduce, 8<<30, 4)
 	for _, change := range []string{"nics_per_node: 2", "nics_per_node: 4", "sharp: true"} {
 		var ratios []record.Estimate
 		for _, like := range [][]record.Result{nil, {ncclResult(p.Op, 4, 8, p.Bytes, p.Seconds)}} {

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"sync"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 )
 
 // Prediction is the predicted time of one operation, size and number of nodes.
 type Prediction struct {
-	Op           collectives.Op
+	Op           schedule.Op
 	Algorithm    string
 	Nodes, Ranks int
 	Split        *record.Split // if set, Ranks and Bytes are those of its first group
@@ -39,12 +39,12 @@ type Term struct {
 }
 
 // Predict predicts the time of a collective of the given size with one algorithm.
-func (m *Machine) Predict(op collectives.Op, algorithm string, bytes int64, nodes int) (Prediction, error) {
+func (m *Machine) Predict(op schedule.Op, algorithm string, bytes int64, nodes int) (Prediction, error) {
 	return m.predict(op, algorithm, bytes, nodes, 0)
 }
 
 // predict is Predict for a caller that may know the likely time in seconds already; 0 means unknown.
-func (m *Machine) predict(op collectives.Op, algorithm string, bytes int64, nodes int, likely float64) (Prediction, error) {
+func (m *Machine) predict(op schedule.Op, algorithm string, bytes int64, nodes int, likely float64) (Prediction, error) {
 	p := Prediction{Op: op, Algorithm: algorithm, Nodes: nodes, Ranks: nodes * m.GPUs, Bytes: bytes}
 	s, err := m.withSimulators().study(op, algorithm, bytes, nodes)
 	if err != nil {
@@ -78,7 +78,7 @@ func (m *Machine) predict(op collectives.Op, algorithm string, bytes int64, node
 type simulation struct {
 	known  float64 // seconds, if an earlier run has the result; otherwise 0
 	e      scenario
-	change func(*collectives.Fabric)
+	change func(*schedule.Fabric)
 }
 
 // times runs simulations in parallel.
@@ -107,7 +107,7 @@ const epsilon = 1e-4
 // perturbation slows one component of the fabric by epsilon.
 type perturbation struct {
 	name   string
-	change func(*collectives.Fabric)
+	change func(*schedule.Fabric)
 }
 
 // terms returns a perturbation for each component of the time. The time is a sum of latencies and transfer times on
@@ -117,7 +117,7 @@ func (s *study) terms() ([]perturbation, error) {
 	if err != nil {
 		return nil, err
 	}
-	slower := func(p collectives.Path, alpha, gbps float64) collectives.Path {
+	slower := func(p schedule.Path, alpha, gbps float64) schedule.Path {
 		out := slices.Clone(p)
 		for i := range out {
 			out[i].Alpha *= alpha
@@ -139,16 +139,16 @@ func (s *study) terms() ([]perturbation, error) {
 		there bool
 		perturbation
 	}{
-		{near, perturbation{inside, func(f *collectives.Fabric) { f.Intra = slower(f.Intra, 1, more) }}},
-		{far, perturbation{outside, func(f *collectives.Fabric) {
+		{near, perturbation{inside, func(f *schedule.Fabric) { f.Intra = slower(f.Intra, 1, more) }}},
+		{far, perturbation{outside, func(f *schedule.Fabric) {
 			f.Cross, f.Spine = slower(f.Cross, 1, more), slower(f.Spine, 1, more)
 		}}},
-		{f.UplinkGBps > 0, perturbation{"leaf uplinks", func(f *collectives.Fabric) { f.UplinkGBps /= more }}},
-		{near, perturbation{"latency in nodes", func(f *collectives.Fabric) { f.Intra = slower(f.Intra, more, 1) }}},
-		{far, perturbation{"latency between nodes", func(f *collectives.Fabric) {
+		{f.UplinkGBps > 0, perturbation{"leaf uplinks", func(f *schedule.Fabric) { f.UplinkGBps /= more }}},
+		{near, perturbation{"latency in nodes", func(f *schedule.Fabric) { f.Intra = slower(f.Intra, more, 1) }}},
+		{far, perturbation{"latency between nodes", func(f *schedule.Fabric) {
 			f.Cross, f.Spine = slower(f.Cross, more, 1), slower(f.Spine, more, 1)
 		}}},
-		{f.CombineGBps > 0, perturbation{"reduction", func(f *collectives.Fabric) { f.CombineGBps /= more }}},
+		{f.CombineGBps > 0, perturbation{"reduction", func(f *schedule.Fabric) { f.CombineGBps /= more }}},
 	} {
 		if t.there {
 			terms = append(terms, t.perturbation)
@@ -179,7 +179,7 @@ func (p *Prediction) asked() int64 { return cmp.Or(p.Asked, p.Bytes) }
 
 // RoundSize rounds a size to one equal block per rank, if op has such blocks. Blocks of 16 bytes or more are
 // multiples of 16.
-func RoundSize(op collectives.Op, bytes int64, ranks int) int64 {
+func RoundSize(op schedule.Op, bytes int64, ranks int) int64 {
 	if !op.Blocked() {
 		return bytes
 	}

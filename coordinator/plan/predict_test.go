@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -25,7 +25,7 @@ func near(t *testing.T, what string, got, want, share float64) {
 func TestPredictEqualsClosedForm(t *testing.T) {
 	m := mustRead(t, small+"chunk_bytes: 1099511627776\n").Described()
 	const bytes = 16 * 16000 // too small for two pieces
-	p, err := m.Predict(collectives.AllReduce, "hierarchical", bytes, 4)
+	p, err := m.Predict(schedule.AllReduce, "hierarchical", bytes, 4)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +49,7 @@ func TestPredictEqualsClosedForm(t *testing.T) {
 // Uncertain inputs yield a range.
 func TestInterval(t *testing.T) {
 	m := mustRead(t, "nodes: 1\ngpus_per_node: 8\nnvlink: {gb_per_s: [200, 400], efficiency: [0.5, 1], latency_us: 0}\n").Described()
-	p, err := m.Predict(collectives.AllReduce, "ring", 8<<20, 1)
+	p, err := m.Predict(schedule.AllReduce, "ring", 8<<20, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestDescribedSharing(t *testing.T) {
 		"latency_us: 5", "latency_us: 0").Replace(small)
 	time := func(text, algorithm string, nodes int) float64 {
 		t.Helper()
-		p, err := mustRead(t, free+text).Described().Predict(collectives.AllReduce, algorithm, 1<<30, nodes)
+		p, err := mustRead(t, free+text).Described().Predict(schedule.AllReduce, algorithm, 1<<30, nodes)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +82,7 @@ func TestDescribedSharing(t *testing.T) {
 	c.NIC.Rails = true
 	m := c.Described()
 	for _, name := range []string{"hierarchical", "rails"} {
-		p, err := m.Predict(collectives.AllReduce, name, 1<<28, 4)
+		p, err := m.Predict(schedule.AllReduce, name, 1<<28, 4)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -97,8 +97,8 @@ func TestDescribedSharing(t *testing.T) {
 // Once the pipeline is full each piece takes the same time, so a few pieces can be extrapolated.
 func TestExtrapolationFromFewerPieces(t *testing.T) {
 	m := mustRead(t, small).Described()
-	for op, name := range map[collectives.Op]string{collectives.AllReduce: "tree", collectives.Broadcast: "chain",
-		collectives.Reduce: "tree"} {
+	for op, name := range map[schedule.Op]string{schedule.AllReduce: "tree", schedule.Broadcast: "chain",
+		schedule.Reduce: "tree"} {
 		s, err := m.study(op, name, 1<<28, 4)
 		if err != nil {
 			t.Fatal(err)
@@ -119,12 +119,12 @@ func TestExtrapolationFromFewerPieces(t *testing.T) {
 
 func TestFastestIsTheLeast(t *testing.T) {
 	m := mustRead(t, small).Described()
-	p, skipped, err := m.Fastest(collectives.AllReduce, 1<<20, 4)
+	p, skipped, err := m.Fastest(schedule.AllReduce, 1<<20, 4)
 	if err != nil || skipped != nil {
 		t.Fatal(err, skipped)
 	}
-	for _, name := range scalableAlgorithms(collectives.AllReduce) {
-		q, err := m.Predict(collectives.AllReduce, name, 1<<20, 4)
+	for _, name := range scalableAlgorithms(schedule.AllReduce) {
+		q, err := m.Predict(schedule.AllReduce, name, 1<<20, 4)
 		if err != nil || q.Seconds < p.Seconds {
 			t.Errorf("%s: %v, %v; the fastest is said to be %s: %v", name, q.Seconds, err, p.Algorithm, p.Seconds)
 		}
@@ -133,7 +133,7 @@ func TestFastestIsTheLeast(t *testing.T) {
 
 // A prediction converts to a valid result that is marked as predicted.
 func TestRecord(t *testing.T) {
-	p := Prediction{Op: collectives.AllGather, Algorithm: "ring", Nodes: 2, Ranks: 4, Bytes: 4096, Seconds: 2, Low: 1, High: 3,
+	p := Prediction{Op: schedule.AllGather, Algorithm: "ring", Nodes: 2, Ranks: 4, Bytes: 4096, Seconds: 2, Low: 1, High: 3,
 		Terms: []Term{{Name: "NIC", Share: 0.9}}, Extrapolated: []string{"4 ranks are more than twice the measured 1"}}
 	r := p.Record("id", "predicted by busbw test", time.Unix(1, 0))
 	if err := r.Check(); err != nil || !r.IsPrediction() || r.Count != 256 || r.Redop != "" {
@@ -172,7 +172,7 @@ func TestSeveralChannelsWhereTheyPay(t *testing.T) {
 	const size = 16 << 20
 	for text, want := range map[string]int{slow: 4, slow + "channels: 1\n": 1} {
 		m := mustRead(t, text).Described()
-		one, err := m.study(collectives.AllReduce, "hierarchical", size, 16)
+		one, err := m.study(schedule.AllReduce, "hierarchical", size, 16)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -190,13 +190,13 @@ func TestSeveralChannelsWhereTheyPay(t *testing.T) {
 // The fastest algorithm with several channels need not be the fastest with one.
 func TestFastestWithChannelsIsFound(t *testing.T) {
 	m := mustRead(t, Example).Described()
-	p, _, err := m.Fastest(collectives.AllReduce, 1<<30, 512)
+	p, _, err := m.Fastest(schedule.AllReduce, 1<<30, 512)
 	if err != nil {
 		t.Fatal(err)
 	}
 	wide := *m
 	wide.Channels = 4
-	q, err := wide.Predict(collectives.AllReduce, "hierarchical", 1<<30, 512)
+	q, err := wide.Predict(schedule.AllReduce, "hierarchical", 1<<30, 512)
 	if err != nil || p.Seconds > q.Seconds {
 		t.Errorf("best is %s, %.4g s; hierarchical with 4 channels takes %.4g s, %v", p.Algorithm, p.Seconds, q.Seconds, err)
 	}

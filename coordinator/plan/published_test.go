@@ -5,7 +5,7 @@ import (
 	"math"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // published holds all_reduce times computed from busbw that others published, with their cluster descriptions.
@@ -54,7 +54,7 @@ func TestPublishedTables(t *testing.T) {
 			if name == "rails" && c.perDomain == 72 {
 				continue // nobody runs one ring through 1440 ranks
 			}
-			study, err := m.study(collectives.AllReduce, name, c.bytes, c.domains)
+			study, err := m.study(schedule.AllReduce, name, c.bytes, c.domains)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -74,22 +74,22 @@ func TestPublishedTables(t *testing.T) {
 // ten holds out-of-place times of nccl-tests 2.17.8 on ten nodes with H100 SXM and a 400 Gb/s NIC per GPU
 // (github.com/xxrjun/nccl-tests-cluster), with the relative error of the best prediction.
 var ten = []struct {
-	op      collectives.Op
+	op      schedule.Op
 	perNode int
 	bytes   int64
 	seconds float64
 	off     float64
 	inside  bool // within the predicted range
 }{
-	{collectives.AllReduce, 8, 16 << 30, 105.9e-3, -0.14, true},
-	{collectives.AllReduce, 8, 1 << 30, 6.15e-3, -0.07, true},
-	{collectives.AllReduce, 4, 16 << 30, 170.7e-3, 0.07, true},
-	{collectives.AllGather, 8, 16 << 30, 52.3e-3, -0.13, true},
-	{collectives.AllGather, 8, 1 << 30, 4.00e-3, -0.28, false},
-	{collectives.ReduceScatter, 8, 16 << 30, 52.5e-3, -0.13, true},
-	{collectives.ReduceScatter, 8, 1 << 30, 3.79e-3, -0.24, false},
-	{collectives.AllToAll, 8, 16 << 30, 337e-3, 0.08, true},
-	{collectives.AllToAll, 8, 1 << 30, 21.2e-3, 0.08, true},
+	{schedule.AllReduce, 8, 16 << 30, 105.9e-3, -0.14, true},
+	{schedule.AllReduce, 8, 1 << 30, 6.15e-3, -0.07, true},
+	{schedule.AllReduce, 4, 16 << 30, 170.7e-3, 0.07, true},
+	{schedule.AllGather, 8, 16 << 30, 52.3e-3, -0.13, true},
+	{schedule.AllGather, 8, 1 << 30, 4.00e-3, -0.28, false},
+	{schedule.ReduceScatter, 8, 16 << 30, 52.5e-3, -0.13, true},
+	{schedule.ReduceScatter, 8, 1 << 30, 3.79e-3, -0.24, false},
+	{schedule.AllToAll, 8, 16 << 30, 337e-3, 0.08, true},
+	{schedule.AllToAll, 8, 1 << 30, 21.2e-3, 0.08, true},
 }
 
 // This test pins the native engine's predictions, which are for busbw's schedules and not for NCCL's.

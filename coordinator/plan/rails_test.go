@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/skiptest"
@@ -14,7 +14,7 @@ const hgxDescription = "nodes: 4\ngpus_per_node: 8\nnvlink: {gb_per_s: 450}\nnic
 
 // Rings and trees use every NIC, so the NICs bound them: twice as many make them nearly twice as fast.
 func TestRingsAndTreesUseEveryNIC(t *testing.T) {
-	for _, op := range []collectives.Op{collectives.AllReduce, collectives.Broadcast} {
+	for _, op := range []schedule.Op{schedule.AllReduce, schedule.Broadcast} {
 		for _, name := range []string{"ring", "tree"} {
 			var seconds []float64
 			for _, nics := range []int{2, 4} {
@@ -32,7 +32,7 @@ func TestRingsAndTreesUseEveryNIC(t *testing.T) {
 
 // The ranks of the root's node pass on their blocks while they receive those of the others.
 func TestBroadcastOverlapsInTheRootsNode(t *testing.T) {
-	p, err := mustRead(t, hgxDescription).Described().Predict(collectives.Broadcast, "tree", 1<<30, 2)
+	p, err := mustRead(t, hgxDescription).Described().Predict(schedule.Broadcast, "tree", 1<<30, 2)
 	if gbps := (1 << 30) / p.Seconds / 1e9; err != nil || gbps < 300 {
 		t.Errorf("%.0f GB/s, %v", gbps, err)
 	}
@@ -56,7 +56,7 @@ func TestSingleRingOfReleaseIsNotExpectedAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := m.Predict(collectives.AllReduce, "ring", 256<<20, 2)
+	p, err := m.Predict(schedule.AllReduce, "ring", 256<<20, 2)
 	if stored := float64(256<<20) / 26e9; err != nil || p.High > stored/2 {
 		t.Errorf("%.4f to %.4f s, %v; the single ring took %.4f s", p.Low, p.High, err, stored)
 	}
@@ -68,7 +68,7 @@ func TestTreeKeepsNVLinkBusy(t *testing.T) {
 	m := mustRead(t, hgxDescription).Described()
 	var seconds []float64
 	for _, name := range []string{"tree", "hierarchical"} {
-		p, err := m.Predict(collectives.AllReduce, name, 1<<30, 2)
+		p, err := m.Predict(schedule.AllReduce, name, 1<<30, 2)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -82,7 +82,7 @@ func TestRacksAreBoundByTheirNICs(t *testing.T) {
 	const bytes, rackGBps = 512 << 20, 72 * 1.0
 	m := mustRead(t, "nodes: 36\ngpus_per_node: 4\nnvlink: {domain: 72, gb_per_s: 900}\nnic: {gb_per_s: 1}\n").Described()
 	for _, name := range skiptest.First(1, []string{"chain", "tree"}) {
-		p, err := m.Predict(collectives.Broadcast, name, bytes, 36)
+		p, err := m.Predict(schedule.Broadcast, name, bytes, 36)
 		if least := bytes / (rackGBps * 1e9); err != nil || !(p.Low >= least) {
 			t.Errorf("%s: %g s, %v; the NICs need %g s", name, p.Low, err, least)
 		}

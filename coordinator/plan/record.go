@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
@@ -106,7 +106,7 @@ func (d *Design) measured(s *Series) []record.ModelPoint {
 			}
 		}
 	case d.machine.Measured != nil:
-		for _, algorithm := range collectives.Algorithms(s.Op) {
+		for _, algorithm := range schedule.Algorithms(s.Op) {
 			for k, t := range d.machine.Measured.times {
 				if k.name == caseName(s.Op, algorithm) && (s.Algorithm == algorithm || s.Algorithm == record.BestAlgorithm) {
 					points = append(points, record.ModelPoint{Nodes: k.nodes, Ranks: k.ranks, Bytes: k.bytes, Seconds: t.Low})

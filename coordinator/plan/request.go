@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -28,7 +28,7 @@ type Request struct {
 	// Engine is record.NCCLEngine or record.NativeEngine. If it is empty, it is native for a named algorithm or for
 	// measurements without NCCL, and otherwise NCCL.
 	Engine     string
-	Ops        []collectives.Op
+	Ops        []schedule.Op
 	Algorithms []string // record.BestAlgorithm, or schedules of the native engine
 	Nodes      []int    // nil: those of each design, or the measured counts and larger ones
 	Curve      bool     // without Nodes, also predict the powers of two below the design's nodes
@@ -73,7 +73,7 @@ type Design struct {
 }
 
 // modelOf returns the design that predicts an operation.
-func (d *Design) modelOf(op collectives.Op) *Design {
+func (d *Design) modelOf(op schedule.Op) *Design {
 	if op.Rooted() && d.rooted != nil {
 		return d.rooted
 	}
@@ -82,7 +82,7 @@ func (d *Design) modelOf(op collectives.Op) *Design {
 
 // Series holds the predictions of one operation and requested algorithm, by number of nodes and then by size.
 type Series struct {
-	Op          collectives.Op
+	Op          schedule.Op
 	Algorithm   string
 	Predictions []Prediction
 }
@@ -261,7 +261,7 @@ func (q *Request) cases(d *Design) ([]Series, error) {
 			s := Series{Op: op, Algorithm: name}
 			if name != record.BestAlgorithm {
 				var err error
-				if s.Algorithm, err = collectives.Resolve(op, name); err != nil {
+				if s.Algorithm, err = schedule.Resolve(op, name); err != nil {
 					return nil, err
 				}
 			}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/sliceutil"
@@ -16,7 +16,7 @@ import (
 
 func allReduceOn(c *Cluster, nodes ...int) *Request {
 	return &Request{
-		Cluster: c, Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
+		Cluster: c, Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{record.BestAlgorithm},
 		Nodes: nodes, Sizes: []int64{64 << 20, 8, 1 << 20},
 	}
 }
@@ -45,7 +45,7 @@ func TestCasesKeepTheirOrder(t *testing.T) {
 		t.Fatal(r.Len(), err)
 	}
 	for i, got := range r.Designs[0].Series[0].Predictions {
-		want, _, err := q.Cluster.Described().Fastest(collectives.AllReduce, q.Sizes[i%3], q.Nodes[i/3])
+		want, _, err := q.Cluster.Described().Fastest(schedule.AllReduce, q.Sizes[i%3], q.Nodes[i/3])
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("case %d: %+v, alone %+v, %v", i, got, want, err)
 		}
@@ -61,9 +61,9 @@ func TestMeasuredCountsAreTheDefault(t *testing.T) {
 	runs := func(counts ...int) (all []record.Result) {
 		for _, nodes := range counts {
 			for _, bytes := range []int64{1 << 20, 4 << 30} {
-				inside := ncclResult(collectives.AllReduce, 1, 8, bytes, 20e-6+float64(bytes)/200e9)
+				inside := ncclResult(schedule.AllReduce, 1, 8, bytes, 20e-6+float64(bytes)/200e9)
 				inside.Scope, inside.Nodes, inside.Groups = record.IntraScope, nodes, nodes
-				all = append(all, inside, ncclResult(collectives.AllReduce, nodes, 8, bytes, 60e-6+float64(bytes)/180e9))
+				all = append(all, inside, ncclResult(schedule.AllReduce, nodes, 8, bytes, 60e-6+float64(bytes)/180e9))
 			}
 		}
 		return all
@@ -79,7 +79,7 @@ func TestMeasuredCountsAreTheDefault(t *testing.T) {
 		"--nodes":       {Request{Like: runs(2, 4), Nodes: []int{8, 4}}, []int{8, 4}, 1},
 		"a description": {Request{Like: runs(2, 4), Cluster: described}, []int{2, 4, described.Nodes}, 2},
 	} {
-		c.q.Ops, c.q.Algorithms, c.q.Sizes = []collectives.Op{collectives.AllReduce}, []string{record.BestAlgorithm}, []int64{4 << 30}
+		c.q.Ops, c.q.Algorithms, c.q.Sizes = []schedule.Op{schedule.AllReduce}, []string{record.BestAlgorithm}, []int64{4 << 30}
 		r, err := c.q.Run(t.Context())
 		var sheet strings.Builder
 		if err != nil || r.Write(&sheet, Output{Format: render.SheetFormat}) != nil {

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
 
 // overlappedSeries returns logs of a rooted operation, in which a small size takes 5 µs on any number of nodes.
-func overlappedSeries(op collectives.Op, counts ...int) (all []record.Result) {
+func overlappedSeries(op schedule.Op, counts ...int) (all []record.Result) {
 	for _, nodes := range counts {
 		for _, bytes := range []int64{256, 1 << 20, 4 << 30} {
 			r := ncclResult(op, nodes, 4, bytes, 5e-6+float64(bytes)/80e9)
@@ -23,13 +23,13 @@ func overlappedSeries(op collectives.Op, counts ...int) (all []record.Result) {
 	return all
 }
 
-func predictOps(t *testing.T, like []record.Result, ops ...collectives.Op) (map[collectives.Op][]record.Estimate, error) {
+func predictOps(t *testing.T, like []record.Result, ops ...schedule.Op) (map[schedule.Op][]record.Estimate, error) {
 	q := Request{Like: like, Ops: ops, Algorithms: []string{record.BestAlgorithm}, Nodes: []int{16}, Sizes: []int64{256, 4 << 30}}
 	r, err := q.Run(t.Context())
 	if err != nil {
 		return nil, err
 	}
-	times := map[collectives.Op][]record.Estimate{}
+	times := map[schedule.Op][]record.Estimate{}
 	for _, s := range r.Designs[0].Series {
 		times[s.Op] = sliceutil.Map(sliceutil.Pointers(s.Predictions), r.seconds)
 	}
@@ -37,8 +37,8 @@ func predictOps(t *testing.T, like []record.Result, ops ...collectives.Op) (map[
 }
 
 func TestRootedOperationsPredictNoOthers(t *testing.T) {
-	const allReduce = collectives.AllReduce
-	for seed, rooted := range []collectives.Op{collectives.Broadcast, collectives.Reduce} {
+	const allReduce = schedule.AllReduce
+	for seed, rooted := range []schedule.Op{schedule.Broadcast, schedule.Reduce} {
 		own, logs := loggedSeries(rand.New(rand.NewPCG(uint64(seed), 0)), "own", 80, 2, 4), overlappedSeries(rooted, 2, 4, 8)
 		both := slices.Concat(logs, own)
 		want, err := predictOps(t, own, allReduce)
@@ -46,7 +46,7 @@ func TestRootedOperationsPredictNoOthers(t *testing.T) {
 		if err != nil || rootedErr != nil {
 			t.Fatal(err, rootedErr)
 		}
-		for _, ops := range [][]collectives.Op{{allReduce}, {rooted, allReduce}} {
+		for _, ops := range [][]schedule.Op{{allReduce}, {rooted, allReduce}} {
 			got, err := predictOps(t, both, ops...)
 			if err != nil || !slices.Equal(got[allReduce], want[allReduce]) {
 				t.Errorf("%v: %v, %v; without the logs of %s: %v", ops, got, err, rooted, want)
@@ -62,22 +62,22 @@ func TestRootedOperationsPredictNoOthers(t *testing.T) {
 }
 
 func TestRangeOfARootedOperationHasNoHopsAtItsFastEnd(t *testing.T) {
-	got, err := predictOps(t, loggedSeries(rand.New(rand.NewPCG(0, 0)), "own", 80, 2, 4), collectives.Broadcast)
+	got, err := predictOps(t, loggedSeries(rand.New(rand.NewPCG(0, 0)), "own", 80, 2, 4), schedule.Broadcast)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if small, large := got[collectives.Broadcast][0], got[collectives.Broadcast][1]; small.Low > 10e-6 || large.Low < large.Likely/2 {
+	if small, large := got[schedule.Broadcast][0], got[schedule.Broadcast][1]; small.Low > 10e-6 || large.Low < large.Likely/2 {
 		t.Errorf("256 B: %+v, expected a range from under 10 µs; 4 GiB: %+v, expected a narrow one", small, large)
 	}
 }
 
 func TestMeasuredOps(t *testing.T) {
-	const allReduce, broadcast, gather = collectives.AllReduce, collectives.Broadcast, collectives.AllGather
-	for _, c := range []struct{ logs, want []collectives.Op }{
-		{nil, []collectives.Op{allReduce}},
-		{[]collectives.Op{broadcast}, []collectives.Op{broadcast}},
-		{[]collectives.Op{broadcast, allReduce}, []collectives.Op{allReduce}},
-		{[]collectives.Op{broadcast, gather}, []collectives.Op{broadcast, gather}},
+	const allReduce, broadcast, gather = schedule.AllReduce, schedule.Broadcast, schedule.AllGather
+	for _, c := range []struct{ logs, want []schedule.Op }{
+		{nil, []schedule.Op{allReduce}},
+		{[]schedule.Op{broadcast}, []schedule.Op{broadcast}},
+		{[]schedule.Op{broadcast, allReduce}, []schedule.Op{allReduce}},
+		{[]schedule.Op{broadcast, gather}, []schedule.Op{broadcast, gather}},
 	} {
 		var q Request
 		for _, op := range c.logs {

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
@@ -33,7 +33,7 @@ const (
 
 // newSample selects the measurements from which to predict ops on an engine. The iterations of a rooted operation overlap,
 // so that a small one takes the same time on any number of nodes. It would give the other operations far too little latency.
-func newSample(results []record.Result, engine string, ops []collectives.Op) *sample {
+func newSample(results []record.Result, engine string, ops []schedule.Op) *sample {
 	s := &sample{all: typicalGroups(results)}
 	for _, r := range sliceutil.Pointers(s.all) {
 		if !scaling.Takes(r) && !isLinkOrDeviceTest(r) {
@@ -48,7 +48,7 @@ func newSample(results []record.Result, engine string, ops []collectives.Op) *sa
 		case engine == record.NCCLEngine && !isNCCLCollective(*r):
 		case !r.IsPlain():
 			s.skip(variantsSkipped)
-		case isRooted(t.Op) && !slices.ContainsFunc(ops, collectives.Op.Rooted):
+		case isRooted(t.Op) && !slices.ContainsFunc(ops, schedule.Op.Rooted):
 			s.skip(rootedSkipped)
 		default:
 			tables = append(tables, t)
@@ -64,14 +64,14 @@ func newSample(results []record.Result, engine string, ops []collectives.Op) *sa
 	}
 	s.selectCells()
 	s.selectResults()
-	if !sliceutil.All(ops, collectives.Op.Rooted) {
+	if !sliceutil.All(ops, schedule.Op.Rooted) {
 		s.separateRooted()
 	}
 	return s
 }
 
 func isRooted(name string) bool {
-	op, err := collectives.ParseOp(name)
+	op, err := schedule.ParseOp(name)
 	return err == nil && op.Rooted()
 }
 
@@ -85,15 +85,15 @@ func (s *sample) separateRooted() {
 }
 
 // MeasuredOps returns the default of q.Ops: all_reduce, unless q.Like has only other operations.
-func (q *Request) MeasuredOps() []collectives.Op {
+func (q *Request) MeasuredOps() []schedule.Op {
 	engine, _ := q.engine() // Run reports the error
-	s := newSample(q.Like, engine, collectives.Ops())
-	isIn := func(tables []*scaling.Table, op collectives.Op) bool {
+	s := newSample(q.Like, engine, schedule.Ops())
+	isIn := func(tables []*scaling.Table, op schedule.Op) bool {
 		return slices.ContainsFunc(tables, func(t *scaling.Table) bool { return t.Op == op.String() })
 	}
-	ops := sliceutil.Filter(collectives.Ops(), func(op collectives.Op) bool { return isIn(s.tables, op) })
-	if len(ops) == 0 || isIn(slices.Concat(s.tables, s.others), collectives.AllReduce) {
-		return []collectives.Op{collectives.AllReduce}
+	ops := sliceutil.Filter(schedule.Ops(), func(op schedule.Op) bool { return isIn(s.tables, op) })
+	if len(ops) == 0 || isIn(slices.Concat(s.tables, s.others), schedule.AllReduce) {
+		return []schedule.Op{schedule.AllReduce}
 	}
 	return ops
 }
@@ -105,13 +105,13 @@ func isLinkOrDeviceTest(r *record.Result) bool {
 }
 
 // sortByPreference puts the table first that says most about ops on more nodes. Equal ones keep their order.
-func sortByPreference(tables []*scaling.Table, engine string, ops []collectives.Op) {
+func sortByPreference(tables []*scaling.Table, engine string, ops []schedule.Op) {
 	merits := map[*scaling.Table][]int{}
 	for _, t := range tables {
 		sound := sliceutil.Filter(t.Cells, func(c *scaling.Cell) bool { return c.Sound() != nil && c.Column.Nodes > 0 })
 		counts := sliceutil.Distinct(sliceutil.Map(sound, func(c *scaling.Cell) int { return c.Column.Nodes }))
 		first, opIndex := t.Cells[0], indexOfOp(ops, t)
-		servesAll := !isRooted(t.Op) || sliceutil.All(ops, collectives.Op.Rooted)
+		servesAll := !isRooted(t.Op) || sliceutil.All(ops, schedule.Op.Rooted)
 		for _, has := range []bool{len(sound) > 0, servesAll, first.Engine == engine, opIndex >= 0, t.CrossesNodes(), t.Whole} {
 			merits[t] = append(merits[t], oneIf(has))
 		}
@@ -128,8 +128,8 @@ func oneIf(condition bool) int {
 }
 
 // indexOfOp returns the index of a table's operation, or -1.
-func indexOfOp(ops []collectives.Op, t *scaling.Table) int {
-	return slices.IndexFunc(ops, func(op collectives.Op) bool { return op.String() == t.Op })
+func indexOfOp(ops []schedule.Op, t *scaling.Table) int {
+	return slices.IndexFunc(ops, func(op schedule.Op) bool { return op.String() == t.Op })
 }
 
 // selectCells takes each case from the first table that has it. Those of all ranks come first, as a plan shows their numbers.
@@ -214,7 +214,7 @@ type tableCell struct {
 }
 
 // sizesOf returns the measured sizes of op, or else those of the leading table. It returns nil if there is none.
-func (s *sample) sizesOf(op collectives.Op) (sizes []int64) {
+func (s *sample) sizesOf(op schedule.Op) (sizes []int64) {
 	for _, t := range s.wholeFirst() {
 		if t.Op == op.String() && (t.Whole || sizes == nil) {
 			sizes = append(sizes, t.Sizes...)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/skiptest"
@@ -17,7 +17,7 @@ import (
 func loggedSeries(random *rand.Rand, name string, gbps float64, counts ...int) (all []record.Result) {
 	for _, nodes := range counts {
 		for _, bytes := range []int64{1 << 20, 64 << 20, 4 << 30} {
-			r := ncclResult(collectives.AllReduce, nodes, 4, bytes, (50e-6+2*float64(bytes)/gbps/1e9)*(1+random.Float64()/10))
+			r := ncclResult(schedule.AllReduce, nodes, 4, bytes, (50e-6+2*float64(bytes)/gbps/1e9)*(1+random.Float64()/10))
 			r.Run, r.Stated = fmt.Sprint(name, nodes), &record.Stated{}
 			inPlace := r
 			inPlace.InPlace, inPlace.Seconds = true, []float64{r.Seconds[0] * 0.8}
@@ -31,7 +31,7 @@ func mustExtend(t *testing.T, results []record.Result) *Report {
 	t.Helper()
 	q := Request{
 		Like: results, LikeFiles: sliceutil.Map(results, func(r record.Result) string { return r.Run }), AsMeasured: true,
-		Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
+		Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{record.BestAlgorithm},
 	}
 	r, err := q.Run(t.Context())
 	if err != nil {
@@ -116,7 +116,7 @@ func TestScopesAndAlgorithmsOfARunFeedOneFit(t *testing.T) {
 	var results []record.Result
 	for _, algorithm := range []string{"ring", "tree"} {
 		for scope, ranks := range map[string]int{record.IntraScope: 2, record.CrossScope: 2, record.GlobalScope: 4} {
-			r := ncclResult(collectives.AllReduce, 2, 2, 1<<20, 1e-3)
+			r := ncclResult(schedule.AllReduce, 2, 2, 1<<20, 1e-3)
 			r.Engine, r.Algorithm, r.Scope, r.Ranks, r.Groups = record.NativeEngine, algorithm, scope, ranks, 4/ranks
 			if scope != record.IntraScope {
 				r.Link = record.LinkTCP

@@ -5,7 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/sim"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 )
@@ -17,27 +18,27 @@ type wiredNodes struct{ perNode, nics, version int }
 func (w wiredNodes) allReduce(t *testing.T, scope, algorithm string, nodes int, bytes int64) record.Result {
 	t.Helper()
 	const nicLatency, nicGBps = 30e-6, 1.2
-	p, groups := collectives.Params{Ranks: w.perNode}, nodes
-	f := collectives.Fabric{Intra: collectives.Uniform(1e-6, 100)}
+	p, groups := schedule.Params{Ranks: w.perNode}, nodes
+	f := schedule.Fabric{Intra: schedule.Uniform(1e-6, 100)}
 	switch scope {
 	case record.CrossScope:
 		p.Ranks, p.Nodes, groups = nodes, mapRanks(nodes, func(r int) int { return r }), w.perNode
-		f.Intra = collectives.Uniform(nicLatency, nicGBps/float64((w.perNode+w.nics-1)/w.nics))
+		f.Intra = schedule.Uniform(nicLatency, nicGBps/float64((w.perNode+w.nics-1)/w.nics))
 	case record.GlobalScope:
 		p.Ranks, groups = nodes*w.perNode, 1
 		p.Nodes = mapRanks(p.Ranks, func(r int) int { return r / w.perNode })
-		f.Cross, f.Node = collectives.Uniform(nicLatency, nicGBps), p.Nodes
+		f.Cross, f.Node = schedule.Uniform(nicLatency, nicGBps), p.Nodes
 		f.NIC = mapRanks(p.Ranks, func(r int) int { return r * w.nics / w.perNode })
 		if w.nics > 1 || w.version >= nodeTreeVersion {
 			p.Rails = mapRanks(w.nics, func(nic int) int { return (nic*w.perNode + w.nics - 1) / w.nics })
 		}
 	}
-	p.Pieces = collectives.Pieces(collectives.AllReduce, algorithm, p, bytes, defaultChunk)
-	s, err := collectives.New(collectives.AllReduce, algorithm, p)
+	p.Pieces = schedule.Pieces(schedule.AllReduce, algorithm, p, bytes, defaultChunk)
+	s, err := schedule.New(schedule.AllReduce, algorithm, p)
 	if err != nil {
 		t.Fatal(err)
 	}
-	seconds, err := collectives.Simulate(collectives.AllReduce, s, bytes, f)
+	seconds, err := sim.Simulate(schedule.AllReduce, s, bytes, f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,7 +77,7 @@ func plannedSeconds(t *testing.T, like []record.Result, layout *Cluster, of *rec
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := m.Predict(collectives.AllReduce, of.Algorithm, of.Bytes, of.Nodes)
+	p, err := m.Predict(schedule.AllReduce, of.Algorithm, of.Bytes, of.Nodes)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
@@ -23,7 +23,7 @@ func writeEightTrays(t *testing.T, format string) (*Report, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	q := Request{Cluster: c, Like: eightTrays("NVIDIA H200", 180), Ops: []collectives.Op{collectives.AllReduce},
+	q := Request{Cluster: c, Like: eightTrays("NVIDIA H200", 180), Ops: []schedule.Op{schedule.AllReduce},
 		Algorithms: []string{record.BestAlgorithm}, Nodes: []int{8, 16, 256}, Sizes: []int64{8, 4 << 30}}
 	r, err := q.Run(t.Context())
 	if err != nil {
@@ -92,11 +92,11 @@ func TestExpectedFieldsHaveNames(t *testing.T) {
 func TestSheetKeepsMeasurementsApart(t *testing.T) {
 	const size = 1 << 30
 	measure := func(run string, nodes int, seconds float64, channels string, wrong int64) record.Result {
-		r := ncclResult(collectives.AllReduce, nodes, 8, size, seconds)
+		r := ncclResult(schedule.AllReduce, nodes, 8, size, seconds)
 		r.Run, r.Config, r.Wrong = run, map[string]string{"NCCL_MAX_CTAS": channels}, &wrong
 		return r
 	}
-	q := Request{Ops: []collectives.Op{collectives.AllReduce}, Algorithms: []string{record.BestAlgorithm},
+	q := Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{record.BestAlgorithm},
 		Nodes: []int{2, 4}, Sizes: []int64{size}, Like: []record.Result{
 			measure("a", 2, 0.010, "8", 0), measure("b", 2, 0.090, "8", 0), measure("c", 2, 0.020, "8", 0),
 			measure("d", 4, 0.012, "8", 5), measure("e", 4, 0.015, "16", 0),

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/collectives/sim"
 )
 
@@ -18,7 +18,7 @@ type simulatorCache struct {
 }
 
 type simulatorKey struct {
-	op                      collectives.Op
+	op                      schedule.Op
 	algorithm               string
 	nodes, pieces, channels int
 }
@@ -79,7 +79,7 @@ func (k *simulatorCache) placement(nodes, ports int, place func() placement) pla
 }
 
 type winnerKey struct {
-	op    collectives.Op
+	op    schedule.Op
 	bytes int64
 	nodes int
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -89,7 +89,7 @@ func (g grouping) slowest(predict func(ncclmodel.Group) (Prediction, error)) (Pr
 }
 
 // newPrediction returns a case of a group, or of all ranks, without its time.
-func (c *Cluster) newPrediction(op collectives.Op, asked int64, nodes int, g ncclmodel.Group) Prediction {
+func (c *Cluster) newPrediction(op schedule.Op, asked int64, nodes int, g ncclmodel.Group) Prediction {
 	ranks := cmp.Or(g.Ranks, nodes*c.GPUs)
 	return Prediction{Op: op, Nodes: nodes, Ranks: ranks, Asked: asked, Bytes: RoundSize(op, asked, ranks)}
 }

@@ -7,7 +7,7 @@ import (
 	"math"
 	"math/bits"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/collectives/sim"
 )
 
@@ -17,7 +17,7 @@ var ErrTooLarge = errors.New("too many steps to simulate")
 // study is one case, prepared for simulation in several scenarios.
 type study struct {
 	m          *Machine
-	op         collectives.Op
+	op         schedule.Op
 	algorithm  string
 	bytes      int64
 	nodes      int
@@ -44,7 +44,7 @@ const (
 // maxSimulatedRanks bounds the time and memory of a prediction. Only the whole schedule shows how many pieces it may have.
 const maxSimulatedRanks = 1 << 17
 
-func (m *Machine) study(op collectives.Op, algorithm string, bytes int64, nodes int) (*study, error) {
+func (m *Machine) study(op schedule.Op, algorithm string, bytes int64, nodes int) (*study, error) {
 	s, err := m.estimateStudy(op, algorithm, bytes, nodes)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func (m *Machine) study(op collectives.Op, algorithm string, bytes int64, nodes 
 }
 
 // estimateStudy returns a study with its formula estimate. It omits prepare, which builds schedules and is slow.
-func (m *Machine) estimateStudy(op collectives.Op, algorithm string, bytes int64, nodes int) (*study, error) {
+func (m *Machine) estimateStudy(op schedule.Op, algorithm string, bytes int64, nodes int) (*study, error) {
 	if bytes < 1 {
 		return nil, fmt.Errorf("%s of %d B: expected at least 1", op, bytes)
 	}
@@ -79,7 +79,7 @@ func (s *study) prepare() error {
 		return nil
 	}
 	m, op, nodes := s.m, s.op, s.nodes
-	if op == collectives.AllToAll && nodes*m.GPUs > maxAllToAllRanks {
+	if op == schedule.AllToAll && nodes*m.GPUs > maxAllToAllRanks {
 		// Each additional node adds the same time.
 		s.largeNodes = m.roundToDomains(maxAllToAllRanks / 2 / m.GPUs)
 		s.smallNodes = m.roundToDomains(s.largeNodes / 2)
@@ -110,7 +110,7 @@ func (s *study) prepare() error {
 		s.reducePieces(max(full, int(cheapSteps/steps*float64(s.pieces))))
 		steps *= float64(s.morePieces) / float64(s.pieces)
 	}
-	if op == collectives.Gather || op == collectives.Scatter {
+	if op == schedule.Gather || op == schedule.Scatter {
 		s.ladder = s.newLadder(whole, cmp.Or(s.morePieces, s.pieces))
 		return nil
 	}
@@ -150,7 +150,7 @@ func (s *study) reduceNodes(steps float64) {
 	s.largeNodes = s.m.roundToDomains(s.nodes >> halved)
 	s.smallNodes = s.m.roundToDomains(s.largeNodes / 2)
 	s.extrapolation = float64(halved)
-	if collectives.Has(s.op, s.algorithm, collectives.Linear) {
+	if schedule.HasTrait(s.op, s.algorithm, schedule.Linear) {
 		s.extrapolation = float64(s.nodes-s.largeNodes) / float64(s.largeNodes-s.smallNodes)
 	}
 }
@@ -168,15 +168,15 @@ func (s *study) simulatedNodes() int {
 	return cmp.Or(s.largeNodes, s.nodes)
 }
 
-func (s *study) params(nodes int) collectives.Params {
+func (s *study) params(nodes int) schedule.Params {
 	domain := s.m.NVLink.Domain
-	return collectives.Params{Ranks: nodes * s.m.GPUs, Nodes: mapRanks(nodes*s.m.GPUs, func(r int) int { return r / domain }),
+	return schedule.Params{Ranks: nodes * s.m.GPUs, Nodes: mapRanks(nodes*s.m.GPUs, func(r int) int { return r / domain }),
 		Channels: s.m.Channels, Rails: s.m.rails(nodes), OnDevices: s.m.onDevices()}
 }
 
 // bytesOn returns the size that gives the same message sizes on another number of nodes.
 func (s *study) bytesOn(nodes int) int64 {
-	if s.op == collectives.AllToAll {
+	if s.op == schedule.AllToAll {
 		return RoundSize(s.op, int64(float64(s.bytes)*float64(nodes)/float64(s.nodes)), nodes*s.m.GPUs)
 	}
 	if s.ladder != nil && s.ladder.bytesPerNode > 0 {
@@ -186,16 +186,16 @@ func (s *study) bytesOn(nodes int) int64 {
 }
 
 func (s *study) piecesOn(nodes int) int {
-	return max(collectives.Pieces(s.op, s.algorithm, s.params(nodes), s.bytesOn(nodes), s.m.Chunk), s.m.Channels)
+	return max(schedule.Pieces(s.op, s.algorithm, s.params(nodes), s.bytesOn(nodes), s.m.Chunk), s.m.Channels)
 }
 
 // simulator returns the simulator for a number of nodes and pieces, and the size that keeps the pieces as large as
 // they are in the case. f is the fabric of those nodes, in any scenario.
-func (s *study) simulator(nodes, pieces int, f collectives.Fabric) (*sim.Simulator, int64, error) {
+func (s *study) simulator(nodes, pieces int, f schedule.Fabric) (*sim.Simulator, int64, error) {
 	x, err := s.m.simulators.get(simulatorKey{s.op, s.algorithm, nodes, pieces, min(pieces, s.m.Channels)}, func() (*sim.Simulator, error) {
 		p := s.params(nodes)
 		p.Pieces = pieces
-		sched, err := collectives.New(s.op, s.algorithm, p)
+		sched, err := schedule.New(s.op, s.algorithm, p)
 		if err != nil {
 			return nil, err
 		}
@@ -205,19 +205,19 @@ func (s *study) simulator(nodes, pieces int, f collectives.Fabric) (*sim.Simulat
 }
 
 // time simulates the case in a scenario. change, if not nil, modifies the fabric.
-func (s *study) time(e scenario, change func(*collectives.Fabric)) (float64, error) {
+func (s *study) time(e scenario, change func(*schedule.Fabric)) (float64, error) {
 	return s.timeWithin(math.Inf(1), e, change)
 }
 
-// timeWithin is like time, but returns collectives.ErrSlower if the time exceeds limit seconds.
-func (s *study) timeWithin(limit float64, e scenario, change func(*collectives.Fabric)) (float64, error) {
+// timeWithin is like time, but returns sim.ErrSlower if the time exceeds limit seconds.
+func (s *study) timeWithin(limit float64, e scenario, change func(*schedule.Fabric)) (float64, error) {
 	limit /= s.correction
 	t, err := s.extrapolate(func(nodes int) (float64, error) { return s.simulateNodes(nodes, limit, e, change) })
 	if err != nil {
 		return 0, err
 	}
 	if t > limit { // extrapolation can exceed the limit
-		return 0, collectives.ErrSlower
+		return 0, sim.ErrSlower
 	}
 	return t * s.correction, nil
 }
@@ -236,7 +236,7 @@ func (s *study) extrapolate(simulate func(nodes int) (float64, error)) (float64,
 }
 
 // simulateNodes simulates the case on a number of nodes.
-func (s *study) simulateNodes(nodes int, limit float64, e scenario, change func(*collectives.Fabric)) (float64, error) {
+func (s *study) simulateNodes(nodes int, limit float64, e scenario, change func(*schedule.Fabric)) (float64, error) {
 	f, err := s.m.fabric(s.op, s.algorithm, nodes, e)
 	if err != nil {
 		return 0, err

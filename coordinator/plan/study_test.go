@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/sim"
 	"busbw/reports/record"
 )
 
@@ -17,7 +18,7 @@ func TestExtrapolationFromFewerNodes(t *testing.T) {
 	}
 	m := mustRead(t, small+"leaf: {nodes: 2, oversubscription: 2, latency_us: 1}\n").Described()
 	for _, nodes := range []int{200, 256} {
-		every(func(op collectives.Op, algorithm string) {
+		every(func(op schedule.Op, algorithm string) {
 			for _, bytes := range []int64{1 << 10, 1 << 20} {
 				s, err := m.study(op, algorithm, RoundSize(op, bytes, 4*nodes), nodes)
 				if err != nil {
@@ -27,10 +28,10 @@ func TestExtrapolationFromFewerNodes(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if s.reduceNodes(4 * cheapSteps); s.extrapolation == 0 || op == collectives.Gather || op == collectives.Scatter {
+				if s.reduceNodes(4 * cheapSteps); s.extrapolation == 0 || op == schedule.Gather || op == schedule.Scatter {
 					continue
 				}
-				if sched, err := collectives.New(op, algorithm, s.params(nodes)); err != nil || sched.Shape().Period > 0 {
+				if sched, err := schedule.New(op, algorithm, s.params(nodes)); err != nil || sched.Shape().Period > 0 {
 					continue // periodic schedules are never reduced
 				}
 				some, err := s.time(likelyCase, nil)
@@ -38,7 +39,7 @@ func TestExtrapolationFromFewerNodes(t *testing.T) {
 					t.Fatal(err)
 				}
 				near(t, op.String()+" "+algorithm, some, all, 0.08)
-				if _, err := s.timeWithin(0.999*some, likelyCase, nil); !errors.Is(err, collectives.ErrSlower) {
+				if _, err := s.timeWithin(0.999*some, likelyCase, nil); !errors.Is(err, sim.ErrSlower) {
 					t.Errorf("%s %s takes longer than its limit: %v", op, algorithm, err)
 				}
 			}
@@ -62,13 +63,13 @@ func TestLadderMatchesFullSimulation(t *testing.T) {
 	compared := 0
 	for _, c := range layouts {
 		m := mustRead(t, c.description).Described()
-		every(func(op collectives.Op, algorithm string) {
+		every(func(op schedule.Op, algorithm string) {
 			for _, bytes := range []int64{1 << 10, 16 << 30} {
 				s, err := m.study(op, algorithm, RoundSize(op, bytes, m.GPUs*c.nodes), c.nodes)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if s.ladder == nil || testing.Short() && op != collectives.AllGather {
+				if s.ladder == nil || testing.Short() && op != schedule.AllGather {
 					continue
 				}
 				some, err := s.time(likelyCase, nil)
@@ -96,7 +97,7 @@ func TestTooManyRanksToSimulate(t *testing.T) {
 		nodes   int
 		refused bool
 	}{{record.NativeEngine, 16_384, false}, {record.NativeEngine, 16_385, true}, {record.NCCLEngine, 131_072, false}} {
-		q := Request{Cluster: mustRead(t, Example), Engine: c.engine, Ops: []collectives.Op{collectives.SendRecv},
+		q := Request{Cluster: mustRead(t, Example), Engine: c.engine, Ops: []schedule.Op{schedule.SendRecv},
 			Algorithms: []string{record.BestAlgorithm}, Nodes: []int{c.nodes}, Sizes: []int64{1 << 20}}
 		r, err := q.Run(t.Context())
 		if errors.Is(err, ErrRequest) != c.refused || (r.Len() == 0) != c.refused {
@@ -111,9 +112,9 @@ func TestEveryOperationAtScale(t *testing.T) {
 		t.Skip("simulates 10 000 GPUs: not in -short")
 	}
 	m := mustRead(t, Example).Described()
-	last := map[collectives.Op]float64{}
+	last := map[schedule.Op]float64{}
 	for _, nodes := range []int{64, 1250} {
-		for _, op := range collectives.Ops() {
+		for _, op := range schedule.Ops() {
 			p, skipped, err := m.Fastest(op, RoundSize(op, 64<<20, 8*nodes), nodes)
 			if err != nil || skipped != nil {
 				t.Fatalf("%s on %d nodes: %v, left out: %v", op, nodes, err, skipped)
@@ -134,7 +135,7 @@ func BenchmarkFastest100000(b *testing.B) { benchmarkFastest(b, 12500) }
 // benchmarkFastest predicts the example cluster at a number of nodes.
 func benchmarkFastest(b *testing.B, nodes int) {
 	m := mustRead(b, Example).Described()
-	for _, op := range collectives.Ops() {
+	for _, op := range schedule.Ops() {
 		b.Run(op.String(), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

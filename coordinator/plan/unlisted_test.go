@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/record"
 )
@@ -13,7 +13,7 @@ import (
 // eightTrays returns an all_reduce on 8 nodes of 4 GPUs that reaches a bus bandwidth in GB/s.
 func eightTrays(gpu string, busbw float64) (all []record.Result) {
 	for bytes := int64(1 << 20); bytes <= 8<<30; bytes *= 4 {
-		r := ncclResult(collectives.AllReduce, 8, 4, bytes, 60e-6+float64(bytes)*2*31/32/(busbw*1e9))
+		r := ncclResult(schedule.AllReduce, 8, 4, bytes, 60e-6+float64(bytes)*2*31/32/(busbw*1e9))
 		r.Effective = map[string]string{record.GPUModel: gpu}
 		all = append(all, r)
 	}
@@ -35,7 +35,7 @@ func TestNoNetworkIsInventedForAnUnlistedGPU(t *testing.T) {
 		{"Tesla V100-SXM2-32GB", 20, 4, false, false},
 	} {
 		f := mustFitNCCL(t, eightTrays(c.gpu, c.busbw), nil)
-		_, err := f.predict(collectives.AllReduce, 8<<30, 72, ncclmodel.Group{})
+		_, err := f.predict(schedule.AllReduce, 8<<30, 72, ncclmodel.Group{})
 		saysUnlisted := strings.Contains(strings.Join(f.assumed, " "), "unlisted")
 		if f.machine.NVLink.Domain != c.domain || saysUnlisted != c.isUnlisted || errors.Is(err, ErrRequest) != c.refuses {
 			t.Errorf("%s at %g GB/s: domains of %d GPUs, want %d; assumed %q; 72 nodes: %v", c.gpu, c.busbw, f.machine.NVLink.Domain,

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
@@ -87,7 +87,7 @@ func TestEveryValueReachesTheSimulator(t *testing.T) {
 				cluster := mustRead(t, unequal)
 				cluster.NICs, cluster.NIC.Rails = c.nics, c.rails
 				m := cluster.Described().withSimulators()
-				f, err := m.fabric(collectives.AllReduce, "ring", 10, e)
+				f, err := m.fabric(schedule.AllReduce, "ring", 10, e)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -105,7 +105,7 @@ func TestEveryValueReachesTheSimulator(t *testing.T) {
 				}
 				l := m.layout(10, f)
 				expectSame(t, "domains, their ranks and ports", []int{l.Nodes, l.PerNode, l.NICs}, []int{5, 16, c.portsOfDomain})
-				expectSame(t, "paths of the formulas", []collectives.Path{l.Intra, l.Cross}, []collectives.Path{f.Intra, f.Cross})
+				expectSame(t, "paths of the formulas", []schedule.Path{l.Intra, l.Cross}, []schedule.Path{f.Intra, f.Cross})
 			})
 		}
 	}
@@ -154,7 +154,7 @@ func TestValuesOfStoredBlocks(t *testing.T) {
 // A run on three nodes with eight GPUs has groups of another shape in each scope.
 func TestValuesOfStoredScopes(t *testing.T) {
 	scope := func(name string, ranks int, seconds ...float64) record.Result {
-		r := ncclResult(collectives.AllGather, 3, 8, 960, 1)
+		r := ncclResult(schedule.AllGather, 3, 8, 960, 1)
 		r.Scope, r.Ranks, r.Groups, r.Asked, r.Seconds = name, ranks, 24/ranks, 1000, seconds
 		return r
 	}
@@ -170,7 +170,7 @@ func TestValuesOfStoredScopes(t *testing.T) {
 }
 
 func TestValuesOfAStoredPrediction(t *testing.T) {
-	p := Prediction{Op: collectives.ReduceScatter, Algorithm: "ring", Nodes: 3, Ranks: 24, Bytes: 960, Asked: 1000,
+	p := Prediction{Op: schedule.ReduceScatter, Algorithm: "ring", Nodes: 3, Ranks: 24, Bytes: 960, Asked: 1000,
 		Seconds: 4, Low: 2, High: 16, Terms: []Term{{Name: "NIC", Share: 0.6}, {Name: "NVLink", Share: 0.3}},
 		Extrapolated: []string{"far"}, Note: "note"}
 	faster := p

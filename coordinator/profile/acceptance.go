@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -24,7 +24,7 @@ type Acceptance struct {
 	PairLink, PairMemory string // of the pair tests
 
 	// Slowdown returns the factor by which a stated oversubscription lowers the limits of a collective on some nodes.
-	Slowdown func(op collectives.Op, hosts []string) float64
+	Slowdown func(op schedule.Op, hosts []string) float64
 }
 
 // measurements returns the measurements of an acceptance.
@@ -54,7 +54,7 @@ func (a *Acceptance) Findings() (out []record.Finding) {
 
 // findingsOfLimit judges one limit.
 func (a *Acceptance) findingsOfLimit(l *Limit, measurements []measurement) []record.Finding {
-	if _, err := collectives.ParseOp(l.Test); err != nil {
+	if _, err := schedule.ParseOp(l.Test); err != nil {
 		return a.otherLimit(l)
 	}
 	judged := l.pick(measurements, true)
@@ -150,7 +150,7 @@ func (a *Acceptance) Coverage() (judged int, anyOpen bool) {
 	anyOpen = slices.ContainsFunc(a.domainFindings(measurements), IsOpenLimit)
 	for i := range a.Profile.Limits {
 		l := &a.Profile.Limits[i]
-		_, notAnOperation := collectives.ParseOp(l.Test)
+		_, notAnOperation := schedule.ParseOp(l.Test)
 		found := a.findingsOfLimit(l, measurements)
 		unmeasured, inapplicable := slices.ContainsFunc(found, IsOpenLimit), record.Worst(found) == record.NA
 		isForLargerSets := len(a.Nodes) > 1 && len(a.Nodes) < l.Nodes
@@ -164,7 +164,7 @@ func (a *Acceptance) Coverage() (judged int, anyOpen bool) {
 type Outcome struct {
 	Limit   *Limit
 	Finding record.Finding
-	Op      collectives.Op
+	Op      schedule.Op
 	Hosts   []string
 	GBps    float64 // busbw; the best of repeated measurements
 	OnNCCL  bool

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 )
@@ -24,7 +24,7 @@ func blockResult(hosts []string, perNode int, bytes int64, gbps ...float64) reco
 	k := len(hosts) / len(gbps)
 	r := record.Result{Op: "all_reduce", Scope: record.BlockScope, Engine: record.NCCLEngine, Memory: "cuda", Hosts: hosts,
 		Nodes: len(hosts), Ranks: k * perNode, Groups: len(gbps), Bytes: bytes}
-	factor, _ := collectives.AllReduce.BusFactor(r.Ranks)
+	factor, _ := schedule.AllReduce.BusFactor(r.Ranks)
 	for g, v := range gbps {
 		var block []int
 		for n := range k {
@@ -143,7 +143,7 @@ func numbersOfText(text string) (numbers []float64) {
 
 // logRow returns a record as from a log that names no hosts. nodes may be 0.
 func logRow(name string, nodes, ranks int, bytes int64, gbps float64) record.Result {
-	op, _ := collectives.ParseOp(name)
+	op, _ := schedule.ParseOp(name)
 	factor, _ := op.BusFactor(ranks)
 	r := record.Result{Run: "log", Op: name, Engine: record.NCCLEngine, Memory: "cuda", Ranks: ranks, Nodes: nodes, Groups: 1,
 		Bytes: bytes - bytes%int64(16*ranks), Source: record.ImportedSource + "nccl-tests"}

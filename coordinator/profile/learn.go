@@ -11,7 +11,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -92,7 +92,7 @@ func minMargin(l Limit, results []record.Result) float64 {
 
 // isLearnable reports whether a result is a valid collective, measured as an acceptance or a plain run of nccl-tests measures it.
 func isLearnable(r *record.Result) bool {
-	_, err := collectives.ParseOp(r.Op)
+	_, err := schedule.ParseOp(r.Op)
 	isCollective := err == nil && slices.Contains([]string{record.IntraScope, record.CrossScope, record.GlobalScope}, r.Scope)
 	valid := len(r.Seconds) > 0 && r.Error == "" && !r.HasWrongData() && r.Source != ""
 	registeredBuffers := r.OnNCCL() && r.Engine != record.NCCLEngine
@@ -173,7 +173,7 @@ func learnPairs(name string, results []record.Result, add func(Limit, []float64,
 func learningSamples(rs []record.Result) (vs []float64, uncertainty float64) {
 	for i := range rs {
 		r := &rs[i]
-		op, err := collectives.ParseOp(r.Op)
+		op, err := schedule.ParseOp(r.Op)
 		if err != nil {
 			continue
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
@@ -27,7 +27,7 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 	var overNVLink []measurement // to which a limit of the network does not apply
 	for i := range p.Limits {
 		l := &p.Limits[i]
-		if _, err := collectives.ParseOp(l.Test); err != nil {
+		if _, err := schedule.ParseOp(l.Test); err != nil {
 			out = append(out, p.portFindings(l, results)...)
 			out = append(out, p.deviceRates(l, results)...)
 			for k := range results {
@@ -336,7 +336,7 @@ func (p *Profile) limitsFor(r *record.Result) string {
 
 // gpuModelOf returns the GPU model on which a collective ran, or "".
 func gpuModelOf(r *record.Result) string {
-	if _, err := collectives.ParseOp(r.Op); err != nil {
+	if _, err := schedule.ParseOp(r.Op); err != nil {
 		return ""
 	}
 	return r.GPUModelName()

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -17,7 +17,7 @@ import (
 // measurement is the bus bandwidth of one group of ranks at one size.
 type measurement struct {
 	result  *record.Result
-	op      collectives.Op
+	op      schedule.Op
 	scope   string
 	hosts   []string // nil if a log does not name them
 	nodes   int
@@ -43,7 +43,7 @@ func (p *Profile) measurementsOf(results []*record.Result, domains map[string]st
 		if r.Scope == record.PairScope || r.Scope == record.DeviceScope {
 			continue
 		}
-		op, err := collectives.ParseOp(r.Op)
+		op, err := schedule.ParseOp(r.Op)
 		if err != nil || r.Error != "" || r.HasWrongData() {
 			continue
 		}
@@ -68,7 +68,7 @@ func (p *Profile) measurementsOf(results []*record.Result, domains map[string]st
 }
 
 // groupsOf returns the scope, nodes and bandwidth of each group of a result that can be told apart.
-func (p *Profile) groupsOf(r *record.Result, op collectives.Op) (out []measurement) {
+func (p *Profile) groupsOf(r *record.Result, op schedule.Op) (out []measurement) {
 	each := GroupBusbw(r, op)
 	switch {
 	case r.Scope == record.IntraScope && len(each) > 0:
@@ -210,13 +210,13 @@ func (l *Limit) at(g *measurement) Limit {
 }
 
 // Busbw returns the bus bandwidth of n ranks in GB/s, and whether it is defined.
-func Busbw(op collectives.Op, n int, bytes int64, seconds float64) (float64, bool) {
+func Busbw(op schedule.Op, n int, bytes int64, seconds float64) (float64, bool) {
 	gbps, ok := op.Busbw(n, bytes, seconds)
 	return gbps, ok && bytes != 0
 }
 
 // GroupBusbw returns the bus bandwidth of each group of a result, by its slowest rank, or 0 where unknown.
-func GroupBusbw(r *record.Result, op collectives.Op) (out []float64) {
+func GroupBusbw(r *record.Result, op schedule.Op) (out []float64) {
 	if len(r.RankP50) != r.Ranks*r.Groups || r.Ranks < 2 {
 		return nil
 	}

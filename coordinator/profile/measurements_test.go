@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -30,7 +30,7 @@ func TestCollectivesOfProfile(t *testing.T) {
 			for i := range x.Sizes {
 				x.Sizes[i] >>= 30
 			}
-			if x.Op == collectives.AllReduce {
+			if x.Op == schedule.AllReduce {
 				got = append(got, fmt.Sprint(x.Nodes, " ", x.Domain, " ", x.Sizes))
 			}
 		}
@@ -93,7 +93,7 @@ func TestMeasurementsOfAResult(t *testing.T) {
 		t.Run(name, func(t *testing.T) { expectValues(t, strings.ReplaceAll(c.want, "block", record.BlockScope), got) })
 	}
 	for count, nodes := range []int{0, 8, 4} {
-		g := (&Profile{GPUs: &GPUs{Count: count}}).groupsOf(&result{Ranks: 8}, collectives.AllReduce)
+		g := (&Profile{GPUs: &GPUs{Count: count}}).groupsOf(&result{Ranks: 8}, schedule.AllReduce)
 		expectValues(t, fmt.Sprint(nodes), g[0].nodes)
 	}
 }
@@ -155,7 +155,7 @@ func TestLimitAtTheSizeAndRanksOfAMeasurement(t *testing.T) {
 		"2 + 8 × 1 ms":     {Limit{AtLeast: 175, Latency: 2000, RankLatency: 1000}, 2, 0, 87.5},
 	} {
 		c.limit.Unit = "GB/s"
-		g := measurement{result: &record.Result{Ranks: 8}, op: collectives.AllReduce, bytes: 1e9, nodes: c.nodes, slowdown: c.slowdown}
+		g := measurement{result: &record.Result{Ranks: 8}, op: schedule.AllReduce, bytes: 1e9, nodes: c.nodes, slowdown: c.slowdown}
 		if got := c.limit.at(&g); got.AtLeast != c.want || got.PerRank {
 			t.Errorf("%s: %+v, expected %g GB/s", name, got, c.want)
 		}
@@ -178,7 +178,7 @@ func TestKnownLimitsOfCollectives(t *testing.T) {
 		{Limit{AtLeast: 100}, 1, 100}, {Limit{AtLeast: 100}, 1.5, 66.7}, {Limit{AtLeast: 100, PerRank: true}, 0, 200},
 		{Limit{AtLeast: 100, Latency: 15000}, 0, 50}, {Limit{AtLeast: 100, Latency: 1000, RankLatency: 1000}, 0, 75},
 	} {
-		g := measurement{result: &record.Result{Ranks: 4}, op: collectives.AllReduce, nodes: 2, bytes: 1e9, slowdown: c.slowdown}
+		g := measurement{result: &record.Result{Ranks: 4}, op: schedule.AllReduce, nodes: 2, bytes: 1e9, slowdown: c.slowdown}
 		if got := c.limit.at(&g); math.Abs(got.Value()-c.want) > 1e-9 {
 			t.Errorf("%+v: %g", c, got.Value())
 		}
@@ -196,7 +196,7 @@ func TestKnownLimitsOfCollectives(t *testing.T) {
 
 func TestBandwidthOfAGroupIsThatOfItsSlowestRank(t *testing.T) {
 	rates := func(ranks, groups int) []float64 {
-		return GroupBusbw(&record.Result{Ranks: ranks, Groups: groups, Bytes: 8e9, RankP50: []float64{1, 2, 4, 1}}, collectives.AllGather)
+		return GroupBusbw(&record.Result{Ranks: ranks, Groups: groups, Bytes: 8e9, RankP50: []float64{1, 2, 4, 1}}, schedule.AllGather)
 	}
 	expectThat(t, "1/2 and 3/4 of 8 GB", "[2 1] [1.5]", rates(2, 2), rates(4, 1))
 	expectThat(t, "single ranks, or missing times", "[] []", rates(1, 4), rates(2, 3))

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 )
@@ -94,7 +94,7 @@ func (p *Profile) mayBeRings(l *Limit, g *measurement, ofGroup []measurement) bo
 // ringGBps returns the best all_gather on NCCL of a group, or 0.
 func ringGBps(ofGroup []measurement) (best float64) {
 	for _, g := range ofGroup {
-		if g.op == collectives.AllGather && g.result.OnNCCL() {
+		if g.op == schedule.AllGather && g.result.OnNCCL() {
 			best = max(best, g.gbps)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -22,7 +22,7 @@ func (p *Profile) BesidePairs(results []record.Result) (out []record.Finding) {
 	a := Acceptance{Profile: p, HasPairs: true, PairLink: kind.Link, PairMemory: cmp.Or(kind.Memory, record.MemoryHost),
 		Results: sliceutil.Filter(results, func(r record.Result) bool { return r.Error == "" })}
 	for i := range p.Limits {
-		if _, err := collectives.ParseOp(p.Limits[i].Test); err != nil {
+		if _, err := schedule.ParseOp(p.Limits[i].Test); err != nil {
 			out = append(out, a.otherLimit(&p.Limits[i])...)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/hardware"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
@@ -14,7 +14,7 @@ import (
 
 // A Shape is a collective on some nodes of a profile.
 type Shape struct {
-	Op                  collectives.Op
+	Op                  schedule.Op
 	Bytes               int64
 	Nodes, RanksPerNode int
 	NoRack              bool // NVLink joins no nodes, even if the profile says so

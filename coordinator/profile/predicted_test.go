@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -17,15 +17,15 @@ func TestShapeThatIsPredicted(t *testing.T) {
 		nodes, ranks         int
 		want                 Shape
 	}{
-		{"three nodes", "nccl", "", 3, 24, Shape{Op: collectives.AllToAll, Bytes: 64, Nodes: 3, RanksPerNode: 8, NoRack: true}},
-		{"in a rack", "nccl", InsideDomain, 2, 2, Shape{Op: collectives.AllToAll, Bytes: 64, Nodes: 2, RanksPerNode: 1}},
+		{"three nodes", "nccl", "", 3, 24, Shape{Op: schedule.AllToAll, Bytes: 64, Nodes: 3, RanksPerNode: 8, NoRack: true}},
+		{"in a rack", "nccl", InsideDomain, 2, 2, Shape{Op: schedule.AllToAll, Bytes: 64, Nodes: 2, RanksPerNode: 1}},
 		{"not on NCCL", "native", "", 3, 24, Shape{}},
 		{"unknown nodes", "nccl", "", 0, 24, Shape{}},
 		{"one rank", "nccl", "", 1, 1, Shape{}},
 		{"unequal nodes", "nccl", "", 3, 25, Shape{}},
 	} {
 		var asked Shape
-		g := &measurement{op: collectives.AllToAll, nodes: c.nodes, domain: c.domain,
+		g := &measurement{op: schedule.AllToAll, nodes: c.nodes, domain: c.domain,
 			result: &record.Result{Engine: c.engine, Ranks: c.ranks, Bytes: 64}}
 		_, ok := new(Profile).band(func(s Shape) (Band, bool) {
 			asked = s
@@ -69,7 +69,7 @@ func TestResultBelowHalfOfItsPrediction(t *testing.T) {
 	}
 	expectThat(t, "half of the slow end", ":warn :unknown", judged(measurement{gbps: 99.9}, measurement{gbps: 100}))
 	expectThat(t, "equal findings are one", ":warn", judged(measurement{}, measurement{}))
-	expectThat(t, "two tests are two", ":warn :warn", judged(measurement{}, measurement{op: collectives.AllToAll}))
+	expectThat(t, "two tests are two", ":warn :warn", judged(measurement{}, measurement{op: schedule.AllToAll}))
 	expectThat(t, "several nodes", ":warn", judged(measurement{scope: record.IntraScope, hosts: []string{"a", "b"}}))
 	expectThat(t, "another scope", ":warn", judged(measurement{scope: record.GlobalScope, hosts: []string{"a"}}))
 }

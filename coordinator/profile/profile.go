@@ -15,7 +15,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/document"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
@@ -345,7 +345,7 @@ func (p *Profile) validateLimits() error {
 }
 
 func (l *Limit) validate() error {
-	_, err := collectives.ParseOp(l.Test)
+	_, err := schedule.ParseOp(l.Test)
 	op := err == nil
 	switch {
 	case !op && !slices.Contains(otherTests(), l.Test):

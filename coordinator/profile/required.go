@@ -5,14 +5,14 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
 
 // Collective is a measurement that the limits of a profile need.
 type Collective struct {
-	Op     collectives.Op
+	Op     schedule.Op
 	Scope  string  // intra, cross or global
 	Engine string  // "native", "nccl", or "" for either
 	InGPU  bool    // the buffers are in GPU memory
@@ -28,7 +28,7 @@ func (p *Profile) Collectives(nodes int, domains []int) (out []Collective) {
 		return nil
 	}
 	for _, l := range p.Limits {
-		op, err := collectives.ParseOp(l.Test)
+		op, err := schedule.ParseOp(l.Test)
 		k := l.blockNodes(nodes, domains)
 		if err != nil || k == 0 || l.Engine == record.RCCLEngine || l.Domain == BetweenDomains && !p.areFullDomains(domains) {
 			continue
@@ -51,7 +51,7 @@ func (p *Profile) Collectives(nodes int, domains []int) (out []Collective) {
 
 // NetworkBytes returns the largest size at which the profile's limits of the network measure an operation on NCCL, or 0 if they
 // name none. The profile may be nil.
-func (p *Profile) NetworkBytes(op collectives.Op) (bytes int64) {
+func (p *Profile) NetworkBytes(op schedule.Op) (bytes int64) {
 	if p == nil {
 		return 0
 	}

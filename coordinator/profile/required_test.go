@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -42,10 +42,10 @@ func TestConditionsOfRequiredCollectives(t *testing.T) {
 		{Test: "alltoall", Scope: "global", Bytes: 2, MaxBytes: 9}, {Test: "reduce", Scope: "global", Bytes: 6},
 		{Test: "reduce", Scope: "global", MaxNodes: 2, Engine: "nccl", Memory: "device", Domain: InsideDomain}}}
 	want := []Collective{
-		{Op: collectives.Reduce, Scope: "global", Engine: "nccl", InGPU: true, Nodes: 2, Domain: InsideDomain, Sizes: []int64{0}},
-		{Op: collectives.Reduce, Scope: "global", Nodes: 3, Sizes: []int64{3, 6, 12}},
-		{Op: collectives.Reduce, Scope: "cross", Nodes: 3, Sizes: []int64{9}},
-		{Op: collectives.AllToAll, Scope: "global", Nodes: 3, Sizes: []int64{2}},
+		{Op: schedule.Reduce, Scope: "global", Engine: "nccl", InGPU: true, Nodes: 2, Domain: InsideDomain, Sizes: []int64{0}},
+		{Op: schedule.Reduce, Scope: "global", Nodes: 3, Sizes: []int64{3, 6, 12}},
+		{Op: schedule.Reduce, Scope: "cross", Nodes: 3, Sizes: []int64{9}},
+		{Op: schedule.AllToAll, Scope: "global", Nodes: 3, Sizes: []int64{2}},
 	}
 	if got := p.Collectives(3, nil); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)

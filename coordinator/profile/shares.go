@@ -10,7 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/document"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -387,7 +387,7 @@ func (p *Profile) networkRate(l *Limit, n record.Network) (float64, string) {
 		ports = "an assumed " + ports
 	}
 	perGPU := gbps / 8 / float64(gpus)
-	op, err := collectives.ParseOp(l.Test)
+	op, err := schedule.ParseOp(l.Test)
 	if err != nil || l.PerRank {
 		return perGPU, fmt.Sprintf("the network, %.4g GB/s per GPU from %s", perGPU, ports)
 	}
@@ -396,12 +396,12 @@ func (p *Profile) networkRate(l *Limit, n record.Network) (float64, string) {
 		local *= p.domainNodes()
 	}
 	allowed, terms := perGPU, fmt.Sprintf("%.4g GB/s per GPU from %s", perGPU, ports)
-	isRing := op == collectives.AllReduce || op == collectives.AllGather || op == collectives.ReduceScatter
-	if isRing || op == collectives.Broadcast || op == collectives.Reduce {
+	isRing := op == schedule.AllReduce || op == schedule.AllGather || op == schedule.ReduceScatter
+	if isRing || op == schedule.Broadcast || op == schedule.Reduce {
 		allowed *= float64(local)
 		terms += fmt.Sprintf(" × %d GPUs", local)
 	}
-	if ranks > local && (isRing || op == collectives.AllToAll) { // what stays on NVLink counts in busbw too
+	if ranks > local && (isRing || op == schedule.AllToAll) { // what stays on NVLink counts in busbw too
 		allowed = allowed * float64(ranks-1) / float64(ranks-local)
 		terms += fmt.Sprintf(" × %d peers ÷ %d that are across the network on %d nodes", ranks-1, ranks-local, l.MaxNodes)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -65,7 +65,7 @@ func TestEveryLimitFollowsFromItsTerms(t *testing.T) {
 		p := builtin(t, name).For(Found{})
 		for _, l := range p.Limits {
 			shown := []Limit{l}
-			if op, err := collectives.ParseOp(l.Test); err == nil {
+			if op, err := schedule.ParseOp(l.Test); err == nil {
 				shown = nil
 				for _, nodes := range []int{max(1, l.Nodes), cmp.Or(l.MaxNodes, 128)} {
 					for slowdown, bytes := range map[float64]int64{0: max(1<<30, int64(l.Bytes)), 1.5: 512 << 20} {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
@@ -87,7 +87,7 @@ func (p *Profile) setRanges(u *Usual, g *measurement, predict Predictor) {
 	with, without := shape, shape
 	with.NoNVLS, without.NoNVLS = false, true
 	nvls, rings := rangeOf(with), rangeOf(without)
-	if g.op != collectives.AllReduce || nvls.Fast <= rings.Fast {
+	if g.op != schedule.AllReduce || nvls.Fast <= rings.Fast {
 		return
 	}
 	if shape.NoNVLS {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/sliceutil"
 )
 
@@ -17,7 +17,7 @@ var ncclOnlyAlgos = []string{"collnetchain", "collnetdirect", "nvls", "nvlstree"
 // AllowedAlgorithms parses NCCL_ALGO and returns the algorithms that auto may choose for op, or nil for all. Examples are
 // "Ring,Tree", "^Tree" and "allreduce:Ring;broadcast:Tree"; an operation without an entry is unrestricted. As in
 // NCCL since 2.24, a value that leaves no algorithm is an error.
-func AllowedAlgorithms(value string, op collectives.Op) ([]string, error) {
+func AllowedAlgorithms(value string, op schedule.Op) ([]string, error) {
 	list := value
 	if strings.ContainsAny(value, ":;") {
 		list = ""
@@ -29,7 +29,7 @@ func AllowedAlgorithms(value string, op collectives.Op) ([]string, error) {
 			if !ok {
 				return nil, fmt.Errorf("NCCL_ALGO=%q: %q has no operation before it (expected allreduce:Ring;broadcast:Tree)", value, part)
 			}
-			o, err := collectives.ParseOp(strings.TrimSpace(name))
+			o, err := schedule.ParseOp(strings.TrimSpace(name))
 			if err != nil {
 				return nil, fmt.Errorf("NCCL_ALGO=%q: %w", value, err)
 			}
@@ -49,21 +49,21 @@ func AllowedAlgorithms(value string, op collectives.Op) ([]string, error) {
 		switch {
 		case nativeAlgos[n] != "":
 			named = append(named, nativeAlgos[n])
-		case slices.Contains(collectives.Algorithms(op), n):
+		case slices.Contains(schedule.Algorithms(op), n):
 			named = append(named, n) // native names are accepted too
 		case !slices.Contains(ncclOnlyAlgos, n):
 			return nil, fmt.Errorf("NCCL_ALGO=%q: unknown algorithm %q; the native engine has %s",
-				value, n, strings.Join(collectives.Algorithms(op), ", "))
+				value, n, strings.Join(schedule.Algorithms(op), ", "))
 		}
 	}
 	if !exclude {
 		if len(named) == 0 {
 			return nil, fmt.Errorf("NCCL_ALGO=%q: none of these runs on the native engine, which has %s",
-				value, strings.Join(collectives.Algorithms(op), ", "))
+				value, strings.Join(schedule.Algorithms(op), ", "))
 		}
 		return named, nil
 	}
-	left := sliceutil.Filter(collectives.Algorithms(op), func(a string) bool { return !slices.Contains(named, a) })
+	left := sliceutil.Filter(schedule.Algorithms(op), func(a string) bool { return !slices.Contains(named, a) })
 	if len(left) == 0 {
 		return nil, fmt.Errorf("NCCL_ALGO=%q leaves no algorithm for %s", value, op)
 	}

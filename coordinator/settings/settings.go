@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
@@ -154,7 +154,7 @@ func ForNCCL() (map[string]string, error) {
 
 // ForBothEngines returns the native engine's settings for a run on both engines. A value that the native engine rejects
 // applies only to NCCL: it gets a note, and the native engine uses its default.
-func ForBothEngines(env map[string]string, ops []collectives.Op) (values map[string]string, notes []string, err error) {
+func ForBothEngines(env map[string]string, ops []schedule.Op) (values map[string]string, notes []string, err error) {
 	var taken []string
 	for _, name := range slices.Sorted(maps.Keys(env)) {
 		kv := name + "=" + env[name]

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 func TestSettings(t *testing.T) {
@@ -60,7 +60,7 @@ func TestAllowed(t *testing.T) {
 		{"allreduce:Tree;broadcast:Ring", "tree"}, {"broadcast:Ring;", ""},
 		{"NVLS", "!"}, {"Ringg", "!"}, {"NVLS,Ring", "ring"}, {"Tree;Ring", "!"},
 	} {
-		got, err := AllowedAlgorithms(c.value, collectives.AllReduce)
+		got, err := AllowedAlgorithms(c.value, schedule.AllReduce)
 		if c.want == "!" {
 			if err == nil {
 				t.Errorf("NCCL_ALGO=%q gave %v, want an error", c.value, got)
@@ -71,7 +71,7 @@ func TestAllowed(t *testing.T) {
 			t.Errorf("NCCL_ALGO=%q gave %v, %v; want %q", c.value, got, err, c.want)
 		}
 	}
-	got, err := AllowedAlgorithms("^Ring", collectives.AllReduce)
+	got, err := AllowedAlgorithms("^Ring", schedule.AllReduce)
 	if err != nil || slices.Contains(got, "ring") || !slices.Contains(got, "tree") {
 		t.Errorf("^Ring gave %v, %v", got, err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
@@ -222,7 +222,7 @@ func TestAnAcceptanceNeedsNoLimitForNVLSIfThatIsOff(t *testing.T) {
 	for setting, want := range map[string]record.Verdict{"": record.Fail, "NCCL_NVLS_ENABLE=0": record.NA, "NCCL_ALGO=Ring": record.NA} {
 		results := loadText(t, h100Log(360, 16<<30, func(l *gateLog) { l.setting = setting })).Results
 		a := profile.Acceptance{Profile: h100.For(profile.FoundInResults(results)), Nodes: []string{"n0"}, Results: results,
-			Slowdown: func(collectives.Op, []string) float64 { return 1 }}
+			Slowdown: func(schedule.Op, []string) float64 { return 1 }}
 		ofNVLS := sliceutil.Filter(a.Findings(), func(f record.Finding) bool { return strings.HasPrefix(f.Want, "at least 460 ") })
 		if len(ofNVLS) != 1 || ofNVLS[0].Verdict != want {
 			t.Errorf("%q: %+v, expected %s", setting, ofNVLS, want)

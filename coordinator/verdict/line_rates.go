@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
@@ -39,7 +39,7 @@ func statedLineRate(p *profile.Profile, r *record.Result) *record.Limit {
 	if !canHaveLineRate(r) {
 		return nil
 	}
-	op, _ := collectives.ParseOp(r.Op)
+	op, _ := schedule.ParseOp(r.Op)
 	groups := max(1, r.Groups)
 	n := p.StatedNetwork(r.Ranks * groups / r.Nodes)
 	perNode := float64(n.Ports) * n.Gbps / 8
@@ -61,7 +61,7 @@ func statedPortRate(p *profile.Profile, r *record.Result) *record.Limit {
 
 // canHaveLineRate reports whether it is known what a result sends through the ports of its nodes.
 func canHaveLineRate(r *record.Result) bool {
-	_, err := collectives.ParseOp(r.Op)
+	_, err := schedule.ParseOp(r.Op)
 	avoidsPorts := r.OneMachine || ncclpath.Of(r.Effective).NVLink
 	return err == nil && spansAllNodes(r) && !avoidsPorts
 }
@@ -84,7 +84,7 @@ func narrowToOwnPorts(p *profile.Profile, run []*record.Result) {
 	rated := sliceutil.Filter(run, func(r *record.Result) bool { return r.Limit != nil && !r.IsPortBandwidth() })
 	for _, sizes := range sliceutil.GroupBy(rated, testOf) {
 		r := sizes[0]
-		op, _ := collectives.ParseOp(r.Op)
+		op, _ := schedule.ParseOp(r.Op)
 		groups, gpus := max(1, r.Groups), r.TotalRanks()/r.Nodes
 		line, ports := r.LineRate(), p.OwnPorts(gpus)
 		line.OneRank = record.Traffic{Op: op, Ranks: r.Ranks, Nodes: r.Nodes}.UsesOneRank()

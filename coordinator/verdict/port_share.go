@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
@@ -87,9 +87,9 @@ func (s portShare) hosts() string {
 // scatter may borrow others, and releases before 0.11 stored all ports for every test.
 func (s portShare) fillsPortsOfOneRank() bool {
 	r := s.result
-	op, _ := collectives.ParseOp(r.Op)
+	op, _ := schedule.ParseOp(r.Op)
 	t := record.Traffic{Op: op, Ranks: r.Ranks, Nodes: r.NodesPerGroup()}
-	countsIdlePorts := op == collectives.Scatter || t.UsesOneRank() && !r.LineRate().OneRank
+	countsIdlePorts := op == schedule.Scatter || t.UsesOneRank() && !r.LineRate().OneRank
 	return countsIdlePorts && !isLowShare(s.share*float64(t.Ranks)/float64(t.Nodes))
 }
 
@@ -97,7 +97,7 @@ func (s portShare) fillsPortsOfOneRank() bool {
 // nodes in xxrjun/nccl-tests-cluster reach 30 to 52 % of a port, and each pair of them about 80 % or more.
 func (s portShare) mayLackChannels() bool {
 	r := s.result
-	return r.Op == collectives.SendRecv.String() && r.OnNCCL() && r.NodesPerGroup() > 2 && s.gbps >= 1/ncclmodel.OneChannelSeconds(1e9)
+	return r.Op == schedule.SendRecv.String() && r.OnNCCL() && r.NodesPerGroup() > 2 && s.gbps >= 1/ncclmodel.OneChannelSeconds(1e9)
 }
 
 // addPortShare ends c with the lowest share of the ports among the tests that have no limit. A low one gets the step of a missed limit.

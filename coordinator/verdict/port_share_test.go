@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
@@ -19,21 +19,21 @@ func withPorts(n int) *profile.Profile {
 
 func TestALowShareOfTheUsablePortsHasAStep(t *testing.T) {
 	for _, c := range []struct {
-		op          collectives.Op
+		op          schedule.Op
 		model       string
 		gpus, ports int
 		fullGBps    float64
 	}{
-		{collectives.SendRecv, modelH100, 1, 8, 50},
-		{collectives.SendRecv, modelH100, 8, 8, 50},
-		{collectives.SendRecv, modelH100, 8, 1, 50},
-		{collectives.SendRecv, modelH20, 8, 16, 100},
-		{collectives.Gather, modelH100, 8, 8, 93.75},
-		{collectives.AllToAll, modelH100, 4, 8, 87.5},
-		{collectives.Broadcast, modelH100, 4, 4, 200},
-		{collectives.AllReduce, modelH20, 8, 8, 400},
-		{collectives.AllReduce, modelH20, 1, 8, 50},
-		{collectives.AllGather, modelH20, 2, 8, 100},
+		{schedule.SendRecv, modelH100, 1, 8, 50},
+		{schedule.SendRecv, modelH100, 8, 8, 50},
+		{schedule.SendRecv, modelH100, 8, 1, 50},
+		{schedule.SendRecv, modelH20, 8, 16, 100},
+		{schedule.Gather, modelH100, 8, 8, 93.75},
+		{schedule.AllToAll, modelH100, 4, 8, 87.5},
+		{schedule.Broadcast, modelH100, 4, 4, 200},
+		{schedule.AllReduce, modelH20, 8, 8, 400},
+		{schedule.AllReduce, modelH20, 1, 8, 50},
+		{schedule.AllGather, modelH20, 2, 8, 100},
 	} {
 		for percent, next := range map[float64]string{59: conclusion.NextAccept, 61: ""} {
 			got := byYardsticks(t, withPorts(c.ports), loggedAt(c.fullGBps*percent/100, c.op, c.model, c.gpus, "a", "b"))
@@ -45,10 +45,10 @@ func TestALowShareOfTheUsablePortsHasAStep(t *testing.T) {
 }
 
 func TestWhatExcusesALowShare(t *testing.T) {
-	on := func(nodes int, op collectives.Op, gbps float64) record.Result {
+	on := func(nodes int, op schedule.Op, gbps float64) record.Result {
 		return loggedAt(gbps, op, modelH100, 8, []string{"a", "b", "c"}[:nodes]...)
 	}
-	small := on(2, collectives.SendRecv, 10)
+	small := on(2, schedule.SendRecv, 10)
 	small.Bytes = 512 << 20
 	type results = []record.Result
 	for name, c := range map[string]struct {
@@ -56,13 +56,13 @@ func TestWhatExcusesALowShare(t *testing.T) {
 		isSlow  bool
 	}{
 		"a small size":          {results{small}, false},
-		"a limit applies":       {results{on(2, collectives.AllGather, 10)}, false},
-		"a scatter on one port": {results{on(2, collectives.Scatter, 90)}, false},
-		"a scatter on half":     {results{on(2, collectives.Scatter, 45)}, true},
-		"few channels":          {results{on(3, collectives.SendRecv, 15), on(3, collectives.AllReduce, 330)}, false},
-		"less than one channel": {results{on(3, collectives.SendRecv, 12), on(3, collectives.AllReduce, 330)}, true},
-		"two nodes":             {results{on(2, collectives.SendRecv, 15), on(2, collectives.AllReduce, 330)}, true},
-		"other nodes are fast":  {results{on(3, collectives.SendRecv, 15), on(2, collectives.AllReduce, 330)}, true},
+		"a limit applies":       {results{on(2, schedule.AllGather, 10)}, false},
+		"a scatter on one port": {results{on(2, schedule.Scatter, 90)}, false},
+		"a scatter on half":     {results{on(2, schedule.Scatter, 45)}, true},
+		"few channels":          {results{on(3, schedule.SendRecv, 15), on(3, schedule.AllReduce, 330)}, false},
+		"less than one channel": {results{on(3, schedule.SendRecv, 12), on(3, schedule.AllReduce, 330)}, true},
+		"two nodes":             {results{on(2, schedule.SendRecv, 15), on(2, schedule.AllReduce, 330)}, true},
+		"other nodes are fast":  {results{on(3, schedule.SendRecv, 15), on(2, schedule.AllReduce, 330)}, true},
 	} {
 		if got := byYardsticks(t, withPorts(8), c.results...); got.Slow != c.isSlow {
 			t.Errorf("%s: slow is %t: %s", name, got.Slow, got.Note)
@@ -71,7 +71,7 @@ func TestWhatExcusesALowShare(t *testing.T) {
 }
 
 // curve returns a test on two nodes with eight H20, which have no limit. Its sizes double up to last.
-func curve(op collectives.Op, last int64, gbps ...float64) (results []record.Result) {
+func curve(op schedule.Op, last int64, gbps ...float64) (results []record.Result) {
 	for i, rate := range gbps {
 		r := loggedAt(rate, op, modelH20, 8, "a", "b")
 		size := last >> (len(gbps) - 1 - i)
@@ -100,7 +100,7 @@ func TestTheShareIsThatOfTheLastSizeIfItShowsBandwidth(t *testing.T) {
 		"no size up to the quarter": {128 << 20, []float64{40, 40}, ""},
 		"flat and fast":             {128 << 20, []float64{300, 300, 300}, ""},
 	} {
-		got := byYardsticks(t, withPorts(8), curve(collectives.AllGather, c.last, c.gbps...)...)
+		got := byYardsticks(t, withPorts(8), curve(schedule.AllGather, c.last, c.gbps...)...)
 		if got.Slow != (c.slow != "") || got.Slow && !strings.Contains(got.Note, "reaches "+c.slow) {
 			t.Errorf("%s: slow is %t: %s", name, got.Slow, got.Note)
 		}
@@ -109,7 +109,7 @@ func TestTheShareIsThatOfTheLastSizeIfItShowsBandwidth(t *testing.T) {
 
 func TestFewChannelsExcuseASmallSendRecvDownToOneChannel(t *testing.T) {
 	for gbps, isSlow := range map[float64]bool{15: false, 12: true} {
-		results := curve(collectives.SendRecv, 128<<20, gbps, gbps, gbps)
+		results := curve(schedule.SendRecv, 128<<20, gbps, gbps, gbps)
 		for i := range results {
 			results[i].Nodes, results[i].Ranks, results[i].Hosts = 3, 24, []string{"a", "b", "c"}
 		}
@@ -130,7 +130,7 @@ func TestNodesWithFewGPUsHaveTheShareOfTheirPorts(t *testing.T) {
 		for i := range c.nodes {
 			hosts = append(hosts, fmt.Sprint("n", i))
 		}
-		r := loggedAt(c.gbps, collectives.AllReduce, "NVIDIA A100-SXM4-40GB", 4, hosts...)
+		r := loggedAt(c.gbps, schedule.AllReduce, "NVIDIA A100-SXM4-40GB", 4, hosts...)
 		r.Bytes, r.Seconds[0] = r.Bytes/8, r.Seconds[0]/8
 		p := profile.NewAuto().WithNetwork(record.Network{Ports: 2, Gbps: 200})
 		got := OfFiles([]string{"log"}, &imports.Loaded{Records: []record.Result{r}}, p)
@@ -142,7 +142,7 @@ func TestNodesWithFewGPUsHaveTheShareOfTheirPorts(t *testing.T) {
 }
 
 func TestARunWithALowShareHasTheSameStep(t *testing.T) {
-	results, p := []record.Result{loggedAt(10, collectives.SendRecv, modelH100, 8, "a", "b")}, withPorts(8)
+	results, p := []record.Result{loggedAt(10, schedule.SendRecv, modelH100, 8, "a", "b")}, withPorts(8)
 	run := Run{Profile: p, Word: func(step conclusion.Step) string { return step.Text }}
 	if c := OfRun(measure.Outcome{Results: results}, run, nil); c.Next != conclusion.NextAccept {
 		t.Errorf("next is %q", c.Next)
@@ -151,7 +151,7 @@ func TestARunWithALowShareHasTheSameStep(t *testing.T) {
 
 func TestOnlyTheAutomaticNativeAlgorithmMustFillThePorts(t *testing.T) {
 	for _, isAuto := range []bool{true, false} {
-		r := loggedAt(10, collectives.Broadcast, modelH100, 8, "a", "b")
+		r := loggedAt(10, schedule.Broadcast, modelH100, 8, "a", "b")
 		r.Source, r.Verb, r.Engine, r.Auto = "busbw", record.RunVerb, record.NativeEngine, isAuto
 		if got := byYardsticks(t, withPorts(8), r); got.Slow != isAuto {
 			t.Errorf("automatic %t: slow is %t: %s", isAuto, got.Slow, got.Note)
@@ -161,7 +161,7 @@ func TestOnlyTheAutomaticNativeAlgorithmMustFillThePorts(t *testing.T) {
 
 func TestGPUsThatUseMorePortsThanTheirOwnHaveTheShareOfAll(t *testing.T) {
 	for gbps, want := range map[float64]string{270: "90 %", 320: "80 %"} { // six ports carry 300 GB/s, and eight 400
-		if got := byYardsticks(t, withPorts(8), loggedAt(gbps, collectives.Broadcast, modelH20, 6, "a", "b")); !strings.Contains(got.Note, want) {
+		if got := byYardsticks(t, withPorts(8), loggedAt(gbps, schedule.Broadcast, modelH20, 6, "a", "b")); !strings.Contains(got.Note, want) {
 			t.Errorf("%g GB/s: %q, expected %s", gbps, got.Note, want)
 		}
 	}

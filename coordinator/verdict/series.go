@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/plan"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
@@ -24,7 +24,7 @@ func advisePlan(c *conclusion.Conclusion, results []record.Result, files []strin
 		return
 	}
 	results = sliceutil.View(results, func(r record.Result) bool {
-		_, err := collectives.ParseOp(r.Op)
+		_, err := schedule.ParseOp(r.Op)
 		return err == nil && r.IsPlain() && r.Ranks > 1 && r.Bytes > 0 // what a plan can fit
 	})
 	usesNetwork := slices.ContainsFunc(results, func(r record.Result) bool { return r.NodesPerGroup() > 1 })

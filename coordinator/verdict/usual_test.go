@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
@@ -15,7 +15,7 @@ import (
 const modelH100, modelA100, modelH20 = "NVIDIA H100 80GB HBM3", "NVIDIA A100-SXM4-40GB", "NVIDIA H20"
 
 // loggedAt returns a test of 8 GiB with so many GPUs on each host.
-func loggedAt(gbps float64, op collectives.Op, model string, gpus int, hosts ...string) record.Result {
+func loggedAt(gbps float64, op schedule.Op, model string, gpus int, hosts ...string) record.Result {
 	r := record.Result{Run: op.String() + hosts[0], Op: op.String(), Source: record.ImportedSource + "nccl-tests", Engine: record.NCCLEngine,
 		Memory: "cuda", Scope: record.GlobalScope, Ranks: gpus * len(hosts), Nodes: len(hosts), Groups: 1, Hosts: hosts, Bytes: 8 << 30,
 		Config: map[string]string{record.ImportedGPU: model}, Effective: map[string]string{}}
@@ -54,7 +54,7 @@ func TestTheRateOfRingsNeedsAReason(t *testing.T) {
 		"NVLS ran":      {func(r *result) { r.Effective[record.NCCLRanNVLS] = "ran" }, nextCheckOfNode},
 	} {
 		for gbps, want := range map[float64]string{480: "", 361: c.next, 344: nextCheckOfNode} {
-			r := loggedAt(gbps, collectives.AllReduce, modelH100, 8, "a")
+			r := loggedAt(gbps, schedule.AllReduce, modelH100, 8, "a")
 			c.change(&r)
 			if got := byYardsticks(t, nil, r).Next; got != want {
 				t.Errorf("%s at %g GB/s: next is %q, expected %q", name, gbps, got, want)
@@ -69,13 +69,13 @@ func TestARunAtTheRateOfRingsGetsTheRemedy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for verb, want := range map[string]string{record.RunVerb: profile.NVLSRemedy, record.SweepVerb: ""} {
-		r := loggedAt(361, collectives.AllReduce, modelH100, 8, "a")
+		r := loggedAt(361, schedule.AllReduce, modelH100, 8, "a")
 		r.Source, r.Verb = "busbw", verb
 		if got := byYardsticks(t, p, r).Next; got != want {
 			t.Errorf("%s: next is %q, expected %q", verb, got, want)
 		}
 	}
-	slow := loggedAt(300, collectives.AllReduce, modelH100, 8, "a")
+	slow := loggedAt(300, schedule.AllReduce, modelH100, 8, "a")
 	slow.Source, slow.Verb = "busbw", record.RunVerb
 	if c := byYardsticks(t, nil, slow); c.Step().Kind != conclusion.StepSlowNode || c.Next != conclusion.NextCheck {
 		t.Errorf("below the rate of rings, the step is %+v", c.Step())
@@ -89,20 +89,20 @@ func TestFourGPUsMayLackASwitch(t *testing.T) {
 	}
 	for _, c := range []struct {
 		profile *profile.Profile
-		op      collectives.Op
+		op      schedule.Op
 		model   string
 		gpus    int
 		gbps    float64
 		isSlow  bool
 	}{
-		{nil, collectives.SendRecv, modelA100, 4, 83, false},
-		{nil, collectives.SendRecv, modelA100, 4, 25, true},
-		{nil, collectives.SendRecv, modelA100, 5, 83, true},
-		{hgx, collectives.SendRecv, modelA100, 4, 83, true},
-		{nil, collectives.AllReduce, modelA100, 2, 75, false},
-		{nil, collectives.AllReduce, modelA100, 4, 150, true},
-		{nil, collectives.AllReduce, modelH100, 2, 115, false},
-		{nil, collectives.AllReduce, "NVIDIA B200", 2, 230, true},
+		{nil, schedule.SendRecv, modelA100, 4, 83, false},
+		{nil, schedule.SendRecv, modelA100, 4, 25, true},
+		{nil, schedule.SendRecv, modelA100, 5, 83, true},
+		{hgx, schedule.SendRecv, modelA100, 4, 83, true},
+		{nil, schedule.AllReduce, modelA100, 2, 75, false},
+		{nil, schedule.AllReduce, modelA100, 4, 150, true},
+		{nil, schedule.AllReduce, modelH100, 2, 115, false},
+		{nil, schedule.AllReduce, "NVIDIA B200", 2, 230, true},
 	} {
 		if got := byYardsticks(t, c.profile, loggedAt(c.gbps, c.op, c.model, c.gpus, "a")); got.Slow != c.isSlow {
 			t.Errorf("%s on %d × %s at %g GB/s: slow is %t: %s", c.op, c.gpus, c.model, c.gbps, got.Slow, got.Expected)
@@ -118,7 +118,7 @@ func TestANodeBelowItsPeersIsNamed(t *testing.T) {
 		for share, isSlow := range map[float64]bool{0.91: false, 0.89: true, 0.75: true} {
 			var results []record.Result
 			for n := range nodes {
-				results = append(results, loggedAt(481+rng.Float64(), collectives.AllReduce, model, 8, fmt.Sprint("gpu", n)))
+				results = append(results, loggedAt(481+rng.Float64(), schedule.AllReduce, model, 8, fmt.Sprint("gpu", n)))
 			}
 			results[odd].Seconds[0] /= share
 			c := byYardsticks(t, nil, results...)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -97,7 +97,7 @@ func speedAt(r *record.Result, t float64, byBusbw bool) (speed float64, ok bool)
 
 // busbwAt returns the busbw of r at time t, in GB/s.
 func busbwAt(r *record.Result, t float64) (gbps float64, ok bool) {
-	op, err := collectives.ParseOp(r.Op)
+	op, err := schedule.ParseOp(r.Op)
 	if err != nil {
 		return 0, false
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/conclusion"
 	"busbw/reports/goldentest"
 	"busbw/reports/record"
@@ -215,7 +215,7 @@ func TestCompareWithItself(t *testing.T) {
 }
 
 // published returns the record of a published bandwidth: one launch, without single iterations.
-func published(op collectives.Op, ranks, nodes int, bytes int64, busbw float64, config map[string]string) record.Result {
+func published(op schedule.Op, ranks, nodes int, bytes int64, busbw float64, config map[string]string) record.Result {
 	factor, _ := op.BusFactor(ranks)
 	r := recordtest.Sample("global", "", ranks, bytes, float64(bytes)*factor/busbw/1e9)
 	r.Op, r.Nodes, r.Engine, r.Config, r.Source, r.Link = op.String(), nodes, "nccl", config, "imported: nccl-tests", ""
@@ -226,7 +226,7 @@ func published(op collectives.Op, ranks, nodes int, bytes int64, busbw float64, 
 // build mattered, which the first and last run alone cannot show.
 func TestCompareThreeThingsChanged(t *testing.T) {
 	run := func(build, hca, mtu string, busbw float64) Side {
-		return Side{build + " " + mtu, []record.Result{published(collectives.AllGather, 2, 2, 1<<34, busbw,
+		return Side{build + " " + mtu, []record.Result{published(schedule.AllGather, 2, 2, 1<<34, busbw,
 			map[string]string{"nccl": build, "NCCL_IB_HCA": hca, "mtu": mtu})}}
 	}
 	both := "rocep1s0f0,roceP2p1s0f0"
@@ -256,7 +256,7 @@ func TestCompareThreeThingsChanged(t *testing.T) {
 // A larger chunk size on a 400G rail is seven times as fast, has wrong data, and exceeds the line rate.
 func TestCompareFastButWrong(t *testing.T) {
 	run := func(chunk string, busbw float64) record.Result {
-		r := published(collectives.SendRecv, 2, 2, 1<<30, busbw, map[string]string{"NCCL_P2P_NET_CHUNKSIZE": chunk})
+		r := published(schedule.SendRecv, 2, 2, 1<<30, busbw, map[string]string{"NCCL_P2P_NET_CHUNKSIZE": chunk})
 		r.Limit = &record.Limit{Name: "NIC line rate", GBps: 50, How: "400 Gb/s port"}
 		return r
 	}
@@ -287,8 +287,8 @@ func TestCompareFastButWrong(t *testing.T) {
 
 // P2P was disabled in the environment, which explains the difference.
 func TestCompareTransportSwitchedOff(t *testing.T) {
-	off := published(collectives.AllReduce, 8, 1, 1<<30, 40, map[string]string{"NCCL_P2P_LEVEL": "LOC"})
-	on := published(collectives.AllReduce, 8, 1, 1<<30, 220, nil)
+	off := published(schedule.AllReduce, 8, 1, 1<<30, 40, map[string]string{"NCCL_P2P_LEVEL": "LOC"})
+	on := published(schedule.AllReduce, 8, 1, 1<<30, 220, nil)
 	c := mustCompare(t, []Side{{"before", []record.Result{off}}, {"after", []record.Result{on}}}, CompareOptions{})
 	if len(c.Warnings) == 0 ||
 		!strings.Contains(strings.Join(c.Warnings, "\n"), "before: NCCL_P2P_LEVEL=LOC disables P2P between GPUs") {
@@ -307,7 +307,7 @@ func TestCompareVersions(t *testing.T) {
 			config["NCCL_NCHANNELS_PER_NET_PEER"] = channels
 		}
 		return Side{strings.TrimSpace(version + " " + channels),
-			[]record.Result{published(collectives.SendRecv, 32, 8, 512<<20, busbw, config)}}
+			[]record.Result{published(schedule.SendRecv, 32, 8, 512<<20, busbw, config)}}
 	}
 	c := mustCompare(t, []Side{run("2.19.4", "", 24.2382), run("2.20.5", "", 18.3153), run("2.20.5", "4", 24.2)}, CompareOptions{})
 	row := c.Rows[0].Cells

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
@@ -106,7 +106,7 @@ func (u *run) plannedFrom(size int64) (planned int64, ok bool) {
 
 // rounding returns the multiple to which nccl-tests rounds the size of r down: an element, or 16 bytes for each block.
 func rounding(r *record.Result) int64 {
-	if op, err := collectives.ParseOp(r.Op); err == nil && op.Blocked() {
+	if op, err := schedule.ParseOp(r.Op); err == nil && op.Blocked() {
 		return 16 * int64(max(r.Ranks, 1))
 	}
 	return max(r.Bytes/max(r.Count, 1), 1)

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -112,7 +112,7 @@ func fillScopes(sides []Side) {
 // alignReductions drops the reduction of an operation that does not reduce, if some record has none. sendrecv_perf prints one.
 func alignReductions(sides []Side) {
 	for _, ofOp := range sliceutil.GroupBy(allRecords(sides), func(r *record.Result) string { return r.Op }) {
-		op, err := collectives.ParseOp(ofOp[0].Op)
+		op, err := schedule.ParseOp(ofOp[0].Op)
 		if err != nil || op.Reduces() || !slices.ContainsFunc(ofOp, func(r *record.Result) bool { return r.Redop == "" && r.Dtype != "" }) {
 			continue
 		}

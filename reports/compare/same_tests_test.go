@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -29,7 +29,7 @@ func grouped(scope string, nodes, groups, ranks int) recordEdit {
 }
 
 func TestALogMatchesTheRunThatReproducesIt(t *testing.T) {
-	for _, op := range collectives.Ops() {
+	for _, op := range schedule.Ops() {
 		for scope, shape := range map[string]struct{ nodes, ranks int }{"intra": {1, 8}, "cross": {4, 4}, "global": {2, 16}} {
 			log := taking(1, asLog, ofOp(op.String()), grouped(scope, shape.nodes, 1, shape.ranks), ofBytes(768))
 			run := taking(2, asTwin, ofOp(op.String()), grouped(record.GlobalScope, shape.nodes, 1, shape.ranks), ofBytes(768))
@@ -37,7 +37,7 @@ func TestALogMatchesTheRunThatReproducesIt(t *testing.T) {
 			if !op.Reduces() {
 				run.Redop = ""
 			}
-			if !op.Reduces() && op != collectives.SendRecv {
+			if !op.Reduces() && op != schedule.SendRecv {
 				log.Redop = ""
 			}
 			for _, sides := range [][]Side{{{"log", records{log}}, {"run", records{run}}}, {{"run", records{run}}, {"log", records{log}}}} {

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -92,7 +92,7 @@ func rescaledTo(r *record.Result, t *record.Result) record.Result {
 	out := *t
 	out.Run, out.Launch, out.Source, out.Time, out.Stated, out.Wrong, out.Notes = r.Run, r.Launch, r.Source, r.Time, r.Stated, nil, nil
 	scale := float64(t.Bytes) / float64(r.Bytes)
-	if op, err := collectives.ParseOp(r.Op); err == nil {
+	if op, err := schedule.ParseOp(r.Op); err == nil {
 		mine, ok1 := op.BusFactor(r.Ranks)
 		its, ok2 := op.BusFactor(t.Ranks)
 		if ok1 && ok2 && mine > 0 {
@@ -214,7 +214,7 @@ func testedByNode(like *record.Result, tests []record.Result) map[string]float64
 // to arrive spends the least time in a collective. That does not hold for broadcast and reduce, where not all ranks
 // wait for all.
 func lateNodes(r *record.Result) map[int]float64 {
-	rooted := r.Op == collectives.Broadcast.String() || r.Op == collectives.Reduce.String()
+	rooted := r.Op == schedule.Broadcast.String() || r.Op == schedule.Reduce.String()
 	if rooted || len(r.Seconds) < minCalls || len(r.RankP50) == 0 || len(r.RankNodes) != len(r.RankP50) {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/curve"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -86,9 +86,9 @@ func leastFactor(slow, next []*record.Measurement) float64 {
 // sweepAdvice returns the command line for a sweep of two sizes with each protocol.
 func sweepAdvice(m, next *record.Measurement) (command, flags string) {
 	flags = fmt.Sprintf(" --engine nccl --env NCCL_PROTO=LL,LL128,Simple --sizes %d,%d", m.RequestedBytes(), next.RequestedBytes())
-	switch op, err := collectives.ParseOp(m.Op); {
+	switch op, err := schedule.ParseOp(m.Op); {
 	case err != nil: // a log need not name its operation
-	case op.Reduces(), op == collectives.AllGather, op == collectives.Broadcast:
+	case op.Reduces(), op == schedule.AllGather, op == schedule.Broadcast:
 		flags += " --op " + textfmt.ShellQuote(op.String())
 		if m.Average != "" && m.Mode == record.Pipelined { // waiting after each collective could hide it
 			flags += " --as " + textfmt.ShellQuote(record.NCCLTestsProgram(op.String()))

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -47,7 +47,7 @@ func headlines(measurements []record.Measurement) []headline {
 			byOp[m.Op] = append(byOp[m.Op], m)
 		}
 	}
-	if i := slices.Index(ops, collectives.AllReduce.String()); i > 0 {
+	if i := slices.Index(ops, schedule.AllReduce.String()); i > 0 {
 		ops = slices.Concat(ops[i:i+1], ops[:i], ops[i+1:])
 	}
 	var all, others []headline
@@ -336,7 +336,7 @@ func utilizationText(m *record.Measurement, subject string) string {
 	}
 	line := m.Ceiling().Line
 	hasPortsOfSeveralRanks := line.GBps > 0 && !line.OneRank && m.Ranks > m.NodesPerGroup() // as releases before 0.11 stored it
-	if m.Op == collectives.SendRecv.String() && m.Scope == record.GlobalScope && hasPortsOfSeveralRanks && share < healthyPortShare {
+	if m.Op == schedule.SendRecv.String() && m.Scope == record.GlobalScope && hasPortsOfSeveralRanks && share < healthyPortShare {
 		return text + "; in sendrecv, only one rank per node sends to another node"
 	}
 	return text

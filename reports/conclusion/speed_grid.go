@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
 	"busbw/reports/sliceutil"
@@ -50,7 +50,7 @@ func newGridCell(c *scaling.Cell) *gridCell {
 func gridTests(results []*record.Result) []*gridTest {
 	var leading, others []*gridTest
 	all := sliceutil.Filter(sliceutil.Map(scaling.TablesOf(results), newGridTest), func(t *gridTest) bool { return t != nil })
-	isOther := func(t *gridTest) int { return stats.Bit(t.Op != collectives.AllReduce.String()) }
+	isOther := func(t *gridTest) int { return stats.Bit(t.Op != schedule.AllReduce.String()) }
 	slices.SortStableFunc(all, func(a, b *gridTest) int { return isOther(a) - isOther(b) })
 	for _, ofOp := range sliceutil.GroupBy(all, func(t *gridTest) string { return t.Op }) {
 		common := commonSize(slices.Concat(sliceutil.Map(ofOp, func(t *gridTest) []*scaling.Cell { return t.Cells })...))

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
 	"busbw/reports/textfmt"
 )
 
 // loggedTest returns both placements of a test from 256 MiB to largest. Out of place, it reaches gbps at 1 GiB and more above.
-func loggedTest(run string, op collectives.Op, nodes, perNode int, largest int64, gbps float64) (rows []record.Result) {
+func loggedTest(run string, op schedule.Op, nodes, perNode int, largest int64, gbps float64) (rows []record.Result) {
 	factor, _ := op.BusFactor(nodes * perNode)
 	for bytes, rate := int64(256<<20), gbps/1.02; bytes <= largest; bytes, rate = 4*bytes, 1.02*rate {
 		for _, gain := range []float64{1, 1.04} {
@@ -31,15 +31,15 @@ func loggedTest(run string, op collectives.Op, nodes, perNode int, largest int64
 // A directory holds repeats of three operations on some counts of nodes and GPUs. Only some logs go beyond 1 GiB.
 type directory struct {
 	logs [][]record.Result
-	gbps map[collectives.Op][]float64 // by count, the most ranks last
+	gbps map[schedule.Op][]float64 // by count, the most ranks last
 }
 
 func randomDirectory(random *rand.Rand) directory {
 	all := [][2]int{{1, 4}, {1, 8}, {2, 8}, {4, 8}, {16, 8}} // nodes and their GPUs
 	from := random.IntN(len(all) - 1)
 	counts := all[from : from+2+random.IntN(len(all)-from-1)]
-	d := directory{gbps: map[collectives.Op][]float64{}}
-	for _, op := range []collectives.Op{collectives.SendRecv, collectives.AllReduce, collectives.AllGather} {
+	d := directory{gbps: map[schedule.Op][]float64{}}
+	for _, op := range []schedule.Op{schedule.SendRecv, schedule.AllReduce, schedule.AllGather} {
 		for i, count := range counts {
 			gbps, largest := float64(100+random.IntN(300)), int64(1<<30)
 			if i > 0 && random.IntN(2) == 0 {
@@ -64,7 +64,7 @@ func TestTheHeadlineIsAllReduceOnTheMostRanks(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		d := randomDirectory(random)
 		c := d.summarize(random)
-		series := d.gbps[collectives.AllReduce]
+		series := d.gbps[schedule.AllReduce]
 		want := "all_reduce 1 GiB: " + textfmt.PreciseRate(series[len(series)-1]) + " GB/s"
 		if !strings.HasPrefix(c.Title, want) || !strings.HasPrefix(c.Speed, want) || strings.Contains(c.Speed, "log-") {
 			t.Errorf("seed %d: want %q first, and no file:\n%s\n%s", seed, want, c.Title, c.Speed)
@@ -105,10 +105,10 @@ func TestTheLargestShareLostGoesFirst(t *testing.T) {
 	for _, gbps := range []float64{10, 1000} { // of sendrecv; its absolute times must not matter
 		for share, want := range map[float64]string{0.49: "sendrecv-slow", 0.51: "all_reduce-slow"} {
 			c := Summarize(slices.Concat(
-				loggedTest("all_reduce-fast", collectives.AllReduce, 2, 8, 1<<30, 100),
-				loggedTest("all_reduce-slow", collectives.AllReduce, 2, 8, 1<<30, 50),
-				loggedTest("sendrecv-fast", collectives.SendRecv, 2, 8, 1<<30, gbps),
-				loggedTest("sendrecv-slow", collectives.SendRecv, 2, 8, 1<<30, share*gbps)))
+				loggedTest("all_reduce-fast", schedule.AllReduce, 2, 8, 1<<30, 100),
+				loggedTest("all_reduce-slow", schedule.AllReduce, 2, 8, 1<<30, 50),
+				loggedTest("sendrecv-fast", schedule.SendRecv, 2, 8, 1<<30, gbps),
+				loggedTest("sendrecv-slow", schedule.SendRecv, 2, 8, 1<<30, share*gbps)))
 			if !strings.Contains(c.Title, want) {
 				t.Errorf("%g of %g GB/s: %s, want %s", share, gbps, c.Title, want)
 			}
@@ -118,7 +118,7 @@ func TestTheLargestShareLostGoesFirst(t *testing.T) {
 
 func TestTestsWithoutAGridKeepTheirSpeed(t *testing.T) {
 	unknown := recordtest.Imported(func(r *record.Result) { r.Run, r.Op, r.Stated.Busbw = "cut", record.UnknownOp, new(77.0) })
-	c := Summarize(append([]record.Result{unknown}, loggedTest("whole", collectives.AllGather, 2, 8, 1<<30, 300)...))
+	c := Summarize(append([]record.Result{unknown}, loggedTest("whole", schedule.AllGather, 2, 8, 1<<30, 300)...))
 	if lines := SpeedLines(c.Speed); len(lines) != 2 || !strings.Contains(lines[0], "300.0") || !strings.Contains(lines[1], "77.00") {
 		t.Error(c.Speed)
 	}
@@ -138,11 +138,11 @@ func TestRunsThatKeepTheirTablesHaveTheSpeedOfTheLast(t *testing.T) {
 func TestAShortTestOnTheMostRanksDoesNotLead(t *testing.T) {
 	for _, bytes := range []int64{64 << 10, 256 << 20} {
 		for _, config := range []map[string]string{nil, {"NCCL_ALGO": "Tree"}} {
-			results := recordtest.Modify(loggedTest("short", collectives.AllReduce, 16, 8, 256<<20, 20), func(r *record.Result) {
+			results := recordtest.Modify(loggedTest("short", schedule.AllReduce, 16, 8, 256<<20, 20), func(r *record.Result) {
 				r.Bytes, r.Config = bytes, config
 			})
 			for nodes, gbps := range map[int]float64{1: 480, 4: 60, 8: 350} {
-				results = append(results, loggedTest(fmt.Sprint("log", nodes), collectives.AllReduce, nodes, 8, 1<<30, gbps)...)
+				results = append(results, loggedTest(fmt.Sprint("log", nodes), schedule.AllReduce, nodes, 8, 1<<30, gbps)...)
 			}
 			const want = "all_reduce 1 GiB: 350.0 GB/s on 8 nodes"
 			c := Summarize(results)
@@ -165,7 +165,7 @@ func TestAFewFastRepeatsDoNotMakeTheOthersSlow(t *testing.T) {
 	} {
 		var results []record.Result
 		for i, gbps := range append(slices.Repeat([]float64{c.gbps}, c.slow), slices.Repeat([]float64{100}, c.fast)...) {
-			results = append(results, loggedTest(fmt.Sprint("log-", i), collectives.SendRecv, 2, 1, 1<<30, gbps)...)
+			results = append(results, loggedTest(fmt.Sprint("log-", i), schedule.SendRecv, 2, 1, 1<<30, gbps)...)
 		}
 		if title := Summarize(results).Title; strings.Contains(title, "log-") != c.isNamed {
 			t.Errorf("%+v: %s", c, title)

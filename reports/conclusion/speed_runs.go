@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/curve"
 	"busbw/reports/record"
 	"busbw/reports/scaling"
@@ -141,7 +141,7 @@ func limitOfRuns(runs []*record.Measurement, prefix string) string {
 	if len(runs) == 0 {
 		return ""
 	}
-	first := max(0, slices.IndexFunc(runs, func(m *record.Measurement) bool { return m.Op == collectives.AllReduce.String() }))
+	first := max(0, slices.IndexFunc(runs, func(m *record.Measurement) bool { return m.Op == schedule.AllReduce.String() }))
 	ofOp := sliceutil.Filter(runs, func(m *record.Measurement) bool { return m.Op == runs[first].Op })
 	m := slices.MinFunc(ofOp, func(a, b *record.Measurement) int {
 		shareA, _ := a.Utilization()

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/reports/sliceutil"
@@ -140,7 +140,7 @@ func repeatsIn(run, failed []*record.Result) (repeats []*record.Result) {
 	}
 	caseOf := func(r *record.Result) testCase {
 		c := testCase{r.Op, r.Dtype, r.Redop, r.Ranks, r.Bytes, r.InPlace}
-		if r.Op == collectives.SendRecv.String() { // sendrecv_perf prints a reduction that it does not use
+		if r.Op == schedule.SendRecv.String() { // sendrecv_perf prints a reduction that it does not use
 			c.redop = ""
 		}
 		return c
@@ -211,7 +211,7 @@ func asksForRings(r *record.Result) bool { return strings.EqualFold(listOf(r, "N
 
 // choseRings also holds for an operation for which NCCL has no choice of algorithms (src/graph/tuning.cc).
 func choseRings(r *record.Result) bool {
-	op, err := collectives.ParseOp(r.Op)
-	hasChoice := err != nil || op == collectives.AllReduce || op == collectives.AllGather || op == collectives.ReduceScatter
+	op, err := schedule.ParseOp(r.Op)
+	hasChoice := err != nil || op == schedule.AllReduce || op == schedule.AllGather || op == schedule.ReduceScatter
 	return !hasChoice || strings.EqualFold(r.Effective[record.NCCLAlgorithm], "Ring")
 }

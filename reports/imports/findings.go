@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/findingid"
 	"busbw/reports/imports/inspector"
 	"busbw/reports/imports/nccltests"
@@ -158,7 +158,7 @@ func noteStragglers(run *Run, times []inspector.RankTimes) (worst string) {
 // others are already there. Broadcast and reduce show nothing, because their ranks do not all wait for each other.
 func findStraggler(t inspector.RankTimes) (d delay, ok bool) {
 	const rule = straggler.CollectiveWait
-	if len(t.Micros) < 2 || t.Collectives < 5 || t.Op == collectives.Broadcast || t.Op == collectives.Reduce {
+	if len(t.Micros) < 2 || t.Collectives < 5 || t.Op == schedule.Broadcast || t.Op == schedule.Reduce {
 		return d, false
 	}
 	median := map[int]float64{}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/textfmt"
 )
 
@@ -94,7 +94,7 @@ func (r *Result) IdealBound() (gbps float64, ok bool) {
 
 // traffic describes one group of r. It is zero unless r is a collective.
 func (r *Result) traffic() Traffic {
-	op, err := collectives.ParseOp(r.Op)
+	op, err := schedule.ParseOp(r.Op)
 	switch {
 	case err != nil || r.Scope == PairScope:
 		return Traffic{}

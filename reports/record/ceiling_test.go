@@ -5,13 +5,12 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/collectives"
 	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
 // onPortsOf400 returns a result of NCCL on nodes with eight GPUs and 400 GB/s, with the limit that a run stores.
-func onPortsOf400(op collectives.Op, algorithm string, nodes int, busbw float64) record.Result {
+func onPortsOf400(op schedule.Op, algorithm string, nodes int, busbw float64) record.Result {
 	factor, _ := op.BusFactor(8 * nodes)
 	traffic := record.Traffic{Op: op, Ranks: 8 * nodes, Nodes: nodes}
 	bound := 400 * factor / max(traffic.MinBytes()/float64(nodes), traffic.RootBytes())
@@ -22,23 +21,23 @@ func onPortsOf400(op collectives.Op, algorithm string, nodes int, busbw float64)
 
 func TestCeilingOfAlgorithms(t *testing.T) {
 	for _, c := range []struct {
-		op             collectives.Op
+		op             schedule.Op
 		algorithm      string
 		nodes          int
 		busbw, ceiling float64
 		isExplained    bool
 	}{
-		{collectives.AllReduce, "", 4, 366, 400, false},
-		{collectives.AllReduce, "", 2, 470, 400, true},
-		{collectives.AllReduce, "", 16, 480, 400, true},  // SHARP
-		{collectives.AllReduce, "", 2, 1500, 400, false}, // impossible
-		{collectives.AllReduce, "ring/tree", 2, 366, 400, false},
-		{collectives.AllReduce, "nvlstree", 2, 470, 750, true},
-		{collectives.AllReduce, "tree", 4, 300, 387.5, false},
-		{collectives.AllReduce, "collnetdirect", 4, 480, 775, true},
-		{collectives.AllGather, "ring", 2, 366, 400, false},
-		{collectives.Broadcast, "", 4, 366, 400, false},
-		{collectives.AllToAll, "", 2, 80, 93.75, false},
+		{schedule.AllReduce, "", 4, 366, 400, false},
+		{schedule.AllReduce, "", 2, 470, 400, true},
+		{schedule.AllReduce, "", 16, 480, 400, true},  // SHARP
+		{schedule.AllReduce, "", 2, 1500, 400, false}, // impossible
+		{schedule.AllReduce, "ring/tree", 2, 366, 400, false},
+		{schedule.AllReduce, "nvlstree", 2, 470, 750, true},
+		{schedule.AllReduce, "tree", 4, 300, 387.5, false},
+		{schedule.AllReduce, "collnetdirect", 4, 480, 775, true},
+		{schedule.AllGather, "ring", 2, 366, 400, false},
+		{schedule.Broadcast, "", 4, 366, 400, false},
+		{schedule.AllToAll, "", 2, 80, 93.75, false},
 	} {
 		for _, storedRate := range []float64{400, 0} { // older releases stored none
 			r := onPortsOf400(c.op, c.algorithm, c.nodes, c.busbw)
@@ -58,7 +57,7 @@ func TestCeilingOfAlgorithms(t *testing.T) {
 // On two nodes, a ring fills the ports first, and a tree NVLink.
 func TestCeilingIsOfTheNarrowestLink(t *testing.T) {
 	for algorithm, want := range map[string]float64{"ring": 400, "tree": 500} {
-		r := onPortsOf400(collectives.AllReduce, algorithm, 2, 390)
+		r := onPortsOf400(schedule.AllReduce, algorithm, 2, 390)
 		r.Limit = &record.Limit{Name: record.NVLinkLimit, GBps: 500, Rate: 450}
 		if got := r.Ceiling().GBps; got != want {
 			t.Errorf("%s: %g GB/s, expected %g", algorithm, got, want)
@@ -81,7 +80,7 @@ func busiestNode(s schedule.Schedule) float64 {
 }
 
 func TestCeilingFollowsTheSchedules(t *testing.T) {
-	for _, op := range []collectives.Op{collectives.AllReduce, collectives.AllGather, collectives.ReduceScatter} {
+	for _, op := range []schedule.Op{schedule.AllReduce, schedule.AllGather, schedule.ReduceScatter} {
 		for _, algorithm := range schedule.Algorithms(op) {
 			for nodes := 2; nodes <= 7 && !schedule.HasTrait(op, algorithm, schedule.IgnoresNodes); nodes++ {
 				p := schedule.Params{Ranks: 8 * nodes, Pieces: 8, Rails: []int{0, 1, 2, 3, 4, 5, 6, 7}}

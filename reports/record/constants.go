@@ -1,7 +1,7 @@
 package record
 
 import (
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
 // Scopes define which ranks form a group.
@@ -88,8 +88,8 @@ const (
 // Parts of Result.Link, which joins them with "+".
 const (
 	LinkMemory = "memory"
-	LinkTCP    = collectives.LinkTCP
-	LinkVerbs  = collectives.LinkVerbs
+	LinkTCP    = transport.LinkTCP
+	LinkVerbs  = transport.LinkVerbs
 	LinkNCCL   = "nccl"
 	LinkNone   = "none" // a single rank
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/textfmt"
 )
 
@@ -103,7 +103,7 @@ func (m *Measurement) IsMedian() bool {
 // nccl-tests rounds each block down, so the printed size depends on the rank count. Of the possible
 // original sizes, UnroundedBytes returns the one divisible by the highest power of two.
 func UnroundedBytes(r *Result) int64 {
-	op, err := collectives.ParseOp(r.Op)
+	op, err := schedule.ParseOp(r.Op)
 	hasBlocks := err == nil && op.Blocked() && r.Ranks > 1 && r.Bytes > 0
 	if !hasBlocks || r.Stated == nil || r.Asked > 0 {
 		return r.RequestedBytes()

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/rdma/naming"
 	"busbw/reports/textfmt"
 )
@@ -188,7 +188,7 @@ func (m *Measurement) limitRemark() Remark {
 //
 // NCCL's src/graph/tuning.cc has the same ratios. doc/PERFORMANCE.md of nccl-tests defines busbw.
 func AboveWire(op, algorithm string, ranks, nodes int) (factor float64, why string) {
-	if op != collectives.AllReduce.String() || ranks < 2 || nodes < 1 {
+	if op != schedule.AllReduce.String() || ranks < 2 || nodes < 1 {
 		return 1, "" // busbw counts exactly what every rank must send or receive
 	}
 	n := float64(ranks)
@@ -202,7 +202,7 @@ func AboveWire(op, algorithm string, ranks, nodes int) (factor float64, why stri
 		{"nvls", nodes == 1 && ranks > 2, ring * n / (n + 1),
 			"the NVSwitch reduces (NVLS), so that each GPU sends less than in a ring"},
 		{"tree", nodes == 2, ring, "a tree on two nodes sends each buffer across once, a ring nearly twice"},
-		{algorithm, nodes == 2 && collectives.Has(collectives.AllReduce, strings.ToLower(algorithm), collectives.CrossesOnce),
+		{algorithm, nodes == 2 && schedule.HasTrait(schedule.AllReduce, strings.ToLower(algorithm), schedule.CrossesOnce),
 			ring, "two nodes send each buffer across once, a ring nearly twice"},
 		{"nvlstree", nodes == 2, ring, "a tree on two nodes sends each buffer across once, a ring nearly twice"},
 		{"nvls", nodes > 1, ring, "switches reduce (NVLS, SHARP), so that each buffer crosses once"},

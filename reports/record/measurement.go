@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/rdma/naming"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -135,7 +135,7 @@ func (m *Measurement) Busbw() (gbps float64, ok bool) {
 		if len(m.Pairs) > 0 && m.Op == naming.WriteBandwidth { // a stream has the factor of sendrecv
 			return alg, true
 		}
-		if op, err := collectives.ParseOp(m.Op); err == nil {
+		if op, err := schedule.ParseOp(m.Op); err == nil {
 			if gbps, ok := op.Busbw(m.Ranks, m.Bytes, m.Stats.Median); ok {
 				return gbps, true
 			}

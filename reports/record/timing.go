@@ -1,6 +1,6 @@
 package record
 
-import "busbw/collectives"
+import "busbw/collectives/schedule"
 
 // UpgradeTiming describes the timing of a record of an earlier release in today's terms. Those releases waited for
 // the GPU after every collective, so their Pipelined is Blocking, and their Aggregate was not queued together.
@@ -9,7 +9,7 @@ func (r *Result) UpgradeTiming() {
 	if r.GPUWait != "" || !onGPUs || r.IsImported() || r.IsPrediction() || r.Mode != Pipelined && r.Aggregate <= 1 {
 		return
 	}
-	if _, err := collectives.ParseOp(r.Op); err != nil {
+	if _, err := schedule.ParseOp(r.Op); err != nil {
 		return // a test of a link or a device
 	}
 	r.GPUWait = WaitPerCollective

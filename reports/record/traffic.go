@@ -1,10 +1,10 @@
 package record
 
-import "busbw/collectives"
+import "busbw/collectives/schedule"
 
 // Traffic says what a collective sends between nodes, in units of its size S. The ranks are spread evenly over the nodes.
 type Traffic struct {
-	Op           collectives.Op
+	Op           schedule.Op
 	Ranks, Nodes int
 }
 
@@ -14,13 +14,13 @@ func (t Traffic) MinBytes() float64 {
 	n, k := t.Ranks, t.Nodes
 	f := float64(k - 1)
 	switch t.Op {
-	case collectives.AllReduce:
+	case schedule.AllReduce:
 		return 2 * f
-	case collectives.AllToAll:
+	case schedule.AllToAll:
 		return float64(n) * f / float64(k)
-	case collectives.Gather, collectives.Scatter:
+	case schedule.Gather, schedule.Scatter:
 		return f / float64(k)
-	case collectives.SendRecv:
+	case schedule.SendRecv:
 		if k < 2 {
 			return 0
 		}
@@ -33,9 +33,9 @@ func (t Traffic) MinBytes() float64 {
 // RootBytes returns what the root's node must send or receive. It is 0 for operations without a root.
 func (t Traffic) RootBytes() float64 {
 	switch t.Op {
-	case collectives.Broadcast, collectives.Reduce:
+	case schedule.Broadcast, schedule.Reduce:
 		return 1
-	case collectives.Gather, collectives.Scatter:
+	case schedule.Gather, schedule.Scatter:
 		return float64(t.Nodes-1) / float64(t.Nodes)
 	default:
 		return 0
@@ -44,14 +44,14 @@ func (t Traffic) RootBytes() float64 {
 
 // UsesOneRank reports whether only one of a node's ranks receives from other nodes, so that the ports of the others are idle.
 func (t Traffic) UsesOneRank() bool {
-	return (t.Op == collectives.SendRecv || t.Op == collectives.Gather) && t.Nodes > 1 && t.Ranks > t.Nodes
+	return (t.Op == schedule.SendRecv || t.Op == schedule.Gather) && t.Nodes > 1 && t.Ranks > t.Nodes
 }
 
 func (t Traffic) spansNodes() bool { return t.Nodes > 1 && t.Ranks >= t.Nodes }
 
 // dependsOnAlgorithm reports whether a ring sends more between nodes than it must, if a node has several ranks.
 func (t Traffic) dependsOnAlgorithm() bool {
-	isRing := t.Op == collectives.AllReduce || t.Op == collectives.AllGather || t.Op == collectives.ReduceScatter
+	isRing := t.Op == schedule.AllReduce || t.Op == schedule.AllGather || t.Op == schedule.ReduceScatter
 	return isRing && t.spansNodes()
 }
 
@@ -76,7 +76,7 @@ func (t Traffic) gainOf(algorithm string) (gain float64, known bool) {
 	case "hierarchical", "hier-halving", "pat":
 		return t.idealGain(), true
 	case "tree", "nvlstree": // only for all_reduce. Each of two trees carries S/2, and a node has up to four edges in them.
-		if t.Op == collectives.AllReduce {
+		if t.Op == schedule.AllReduce {
 			return t.gainAt(float64(min(t.Nodes, 4)) / 2), true
 		}
 	case "nvls", "collnetchain", "collnetdirect": // the switches reduce, so S crosses once

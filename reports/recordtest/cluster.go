@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -81,7 +81,7 @@ func (c GPUCluster) Result(scope, engine string, bytes int64) record.Result {
 		r.Staged = new(0.0)
 		r.Effective[record.GPURegistration] = "dma-buf"
 	}
-	factor, _ := collectives.AllReduce.BusFactor(r.Ranks)
+	factor, _ := schedule.AllReduce.BusFactor(r.Ranks)
 	r.Seconds = slices.Repeat([]float64{max(20e-6, float64(bytes)*factor/busbw/1e9)}, 20)
 	return r
 }

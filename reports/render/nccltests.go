@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/rdma/naming"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -189,7 +189,7 @@ func redopAndRoot(m *record.Measurement) (redop, root string) {
 	if m.Root != nil {
 		root = strconv.Itoa(*m.Root)
 	}
-	if m.Redop == "" && m.Op == collectives.SendRecv.String() { // sendrecv_perf prints its default of -o, which it does not use
+	if m.Redop == "" && m.Op == schedule.SendRecv.String() { // sendrecv_perf prints its default of -o, which it does not use
 		return reduce.Sum.String(), root
 	}
 	return cmp.Or(textfmt.SanitizeCell(m.Redop), "none"), root
@@ -249,7 +249,7 @@ func LacksHalf(results []record.Result) bool {
 	places := map[string]int{}
 	for i := range results {
 		r := results[i]
-		if op, err := collectives.ParseOp(r.Op); err != nil || !op.HasInPlace() || len(r.Seconds) == 0 || r.Stated != nil {
+		if op, err := schedule.ParseOp(r.Op); err != nil || !op.HasInPlace() || len(r.Seconds) == 0 || r.Stated != nil {
 			continue
 		}
 		bit := 1
@@ -289,12 +289,12 @@ func ncclBandwidths(m *record.Measurement) (alg, bus *float64) {
 	if strings.HasSuffix(m.Op, naming.Bandwidth) || strings.HasSuffix(m.Op, naming.Latency) {
 		return alg, alg
 	}
-	op, err := collectives.ParseOp(m.Op)
+	op, err := schedule.ParseOp(m.Op)
 	if err != nil {
 		return alg, nil
 	}
 	b, many := op.Busbw(m.Ranks, m.Bytes, m.Stats.Median)
-	if !many && (op == collectives.Broadcast || op == collectives.Reduce || op == collectives.SendRecv) {
+	if !many && (op == schedule.Broadcast || op == schedule.Reduce || op == schedule.SendRecv) {
 		return alg, alg
 	}
 	return alg, &b

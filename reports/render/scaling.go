@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/compare"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
@@ -289,7 +289,7 @@ func (g *measuredGrids) legend() string {
 	for _, t := range g.tables {
 		for _, c := range sliceutil.Filter(t.Cells, (*scaling.Cell).Valid) {
 			timings = append(timings, c.Timing())
-			if t.Op == collectives.AllReduce.String() && c.Nodes == 2 && c.Ranks > 2 {
+			if t.Op == schedule.AllReduce.String() && c.Nodes == 2 && c.Ranks > 2 {
 				onTwoNodes = "On 2 nodes, the busbw of all_reduce can exceed the network's rate. "
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -108,7 +108,7 @@ func HasFault(r *record.Result) bool { return r.Error != "" || r.HasWrongData() 
 
 // Takes reports whether r belongs in a table: it is a known collective that moves data, and not a test of pairs, blocks or devices.
 func Takes(r *record.Result) bool {
-	_, err := collectives.ParseOp(r.Op)
+	_, err := schedule.ParseOp(r.Op)
 	isOfAllNodes := (r.HasStandardScope() || r.Scope == "") && len(r.Blocks) == 0
 	isCollective := err == nil && isOfAllNodes && r.Incident == nil
 	hasOutcome := isTimed(r) || HasFault(r) || r.IsPrediction()

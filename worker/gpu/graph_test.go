@@ -17,6 +17,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/worker/gpu/gputest"
 )
 
@@ -51,12 +53,12 @@ func newTeam(t *testing.T, n, recordings int, skipping ...int) *team {
 	t.Helper()
 	old := runtime.GOMAXPROCS(n + 2)
 	t.Cleanup(func() { runtime.GOMAXPROCS(old) })
-	hub := collectives.NewHub(n, new(collectives.Abort))
+	hub := collectives.NewHub(n, new(transport.Abort))
 	var global []int
 	for i := range n {
 		global = append(global, i)
 	}
-	sched, err := collectives.New(collectives.AllReduce, "ring", collectives.Params{Ranks: n})
+	sched, err := schedule.New(schedule.AllReduce, "ring", schedule.Params{Ranks: n})
 	ok(t, err)
 	m := &team{}
 	for i, q := range rankStores(t, n, true) {
@@ -67,7 +69,7 @@ func newTeam(t *testing.T, n, recordings int, skipping ...int) *team {
 		r.Replay(recordings)
 		m.ranks = append(m.ranks, r)
 	}
-	c := collectives.Case{Op: collectives.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: teamCount, Schedule: sched}
+	c := collectives.Case{Op: schedule.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: teamCount, Schedule: sched}
 	m.progs, m.bufs = make([]*collectives.Program, n), make([]collectives.Buffers, n)
 	ok(t, m.each(func(i int) (err error) {
 		if m.progs[i], err = m.ranks[i].Compile(c); err != nil {

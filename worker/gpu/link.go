@@ -6,11 +6,11 @@ import (
 	"errors"
 	"unsafe"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 	"busbw/collectives/waits"
 )
 
-// Link carries spans of GPU memory to ranks without peer access. It is a collectives.Link.
+// Link carries spans of GPU memory to ranks without peer access. It is a transport.Link.
 //
 // It never synchronizes a stream. A send waits in a queue until the stream has passed the point at
 // which it was made. A received piece is read from its slot by a kernel or a copy, and the slot is
@@ -19,7 +19,7 @@ import (
 type Link struct {
 	gpu      *RankContext
 	me       int
-	abort    *collectives.Abort
+	abort    *transport.Abort
 	exchange *exchangeEnd // to the other ranks of this process
 	net      Transport    // to all other ranks; nil until Over is called
 	peers    map[int]*peer
@@ -118,10 +118,10 @@ func (l *Link) peer(rank int) (*peer, error) {
 
 // fail names both ranks in an error that does not.
 func (l *Link) fail(rank int, err error) error {
-	if _, named := errors.AsType[*collectives.LinkError](err); err == nil || named {
+	if _, named := errors.AsType[*transport.LinkError](err); err == nil || named {
 		return err
 	}
-	return &collectives.LinkError{Rank: l.me, Peer: rank, Link: "cuda, staged", Err: err}
+	return &transport.LinkError{Rank: l.me, Peer: rank, Link: "cuda, staged", Err: err}
 }
 
 // Poll posts the pieces and releases the slots that the streams are done with.

@@ -9,6 +9,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/linktest"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 	"busbw/reports/skiptest"
 )
 
@@ -169,10 +171,10 @@ func stagedKit(net bool, island int) linktest.Kit {
 			}
 			return s
 		},
-		Links: func(t testing.TB, ranks int, abort *collectives.Abort) (links []collectives.Link) {
-			var nets []*collectives.TCPLink
+		Links: func(t testing.TB, ranks int, abort *transport.Abort) (links []transport.Link) {
+			var nets []*tcp.Link
 			if net {
-				nets = tcp(t, ranks, abort)
+				nets = connectTCP(t, ranks, abort)
 			}
 			x := NewExchange(piece, abort)
 			for me, q := range now {
@@ -194,27 +196,27 @@ func stagedKit(net bool, island int) linktest.Kit {
 	}
 }
 
-// tcp connects all ranks to each other.
-func tcp(t testing.TB, ranks int, abort *collectives.Abort) []*collectives.TCPLink {
+// connectTCP connects all ranks to each other.
+func connectTCP(t testing.TB, ranks int, abort *transport.Abort) []*tcp.Link {
 	t.Helper()
 	var all []int
 	for r := range ranks {
 		all = append(all, r)
 	}
-	l, err := collectives.ListenTCP(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{7}, all, collectives.TCPConfig{})
+	l, err := tcp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{7}, all, tcp.Config{})
 	ok(t, err)
 	t.Cleanup(func() { l.Close() })
-	links, errs := make([]*collectives.TCPLink, ranks), make([]error, ranks)
+	links, errs := make([]*tcp.Link, ranks), make([]error, ranks)
 	var wg sync.WaitGroup
 	for me := range all {
 		wg.Go(func() {
-			var peers []collectives.TCPPeer
+			var peers []tcp.Peer
 			for p := range all {
 				if p != me {
-					peers = append(peers, collectives.TCPPeer{Rank: p, Addr: l.Addr()})
+					peers = append(peers, tcp.Peer{Rank: p, Addr: l.Addr()})
 				}
 			}
-			links[me], errs[me] = collectives.ConnectTCP(t.Context(), l, me, peers, abort)
+			links[me], errs[me] = tcp.Connect(t.Context(), l, me, peers, abort)
 		})
 	}
 	wg.Wait()

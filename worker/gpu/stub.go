@@ -9,6 +9,8 @@ import (
 	"unsafe"
 
 	"busbw/collectives"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 	"busbw/collectives/waits"
 )
 
@@ -29,7 +31,7 @@ type (
 	// Exchange connects the ranks of one process that have no peer access.
 	Exchange struct{}
 	// Link carries spans of GPU memory to ranks without peer access.
-	Link struct{ collectives.Link }
+	Link struct{ transport.Link }
 	// Burn is a compute load on a device.
 	Burn struct{}
 )
@@ -62,9 +64,9 @@ func (m *Memory) Deregister() error                                   { return e
 func (m *Memory) Export(bool) (int, uint64, error)                    { return -1, 0, errNone }
 func (c *RankContext) Fill([]byte, []byte) error                      { return errNone }
 func (c *RankContext) Close() error                                   { return errNone }
-func NewExchange(int, *collectives.Abort) *Exchange                   { return nil }
+func NewExchange(int, *transport.Abort) *Exchange                     { return nil }
 func (l *Link) Over(Transport) error                                  { return errNone }
-func (l *Link) OverTCP(*collectives.TCPLink, int) error               { return errNone }
+func (l *Link) OverTCP(*tcp.Link, int) error                          { return errNone }
 func (l *Link) TakeTraffic() Traffic                                  { return Traffic{} }
 func (g *Device) Alloc(int64) (*Memory, error)                        { return nil, errNone }
 func (g *Device) AllocHost(int64) (*Memory, error)                    { return nil, errNone }

@@ -9,7 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 )
 
 // hostOnly is the part of a Transport that reaches no GPU memory and needs no registration.
@@ -25,7 +26,7 @@ func (hostOnly) Register([]byte) (io.Closer, error) { return nil, nil }
 // each piece from the sender's staging buffer.
 type Exchange struct {
 	hostOnly
-	abort  *collectives.Abort
+	abort  *transport.Abort
 	mu     sync.Mutex
 	queues map[route]*queue
 }
@@ -40,7 +41,7 @@ type queue struct {
 }
 
 // NewExchange returns one for the ranks of a process.
-func NewExchange(pieceBytes int, abort *collectives.Abort) *Exchange {
+func NewExchange(pieceBytes int, abort *transport.Abort) *Exchange {
 	return &Exchange{hostOnly: hostOnly{pieceBytes}, abort: abort, queues: map[route]*queue{}}
 }
 
@@ -56,7 +57,7 @@ func (x *Exchange) queue(r route) *queue {
 // exchangeEnd is one rank's Transport over an Exchange.
 type exchangeEnd struct {
 	hostOnly
-	abort   *collectives.Abort
+	abort   *transport.Abort
 	out, in map[int]*queue // by peer
 	idle    backoff
 }
@@ -143,9 +144,9 @@ func (b *backoff) reset() { b.steps = 0 }
 
 // step spins at first, then yields the CPU, then sleeps. It fails if the run is aborted. It does not call
 // runtime.Gosched, which puts a rank's locked thread to sleep; the runner has a P for each rank.
-func (b *backoff) step(abort *collectives.Abort) error {
+func (b *backoff) step(abort *transport.Abort) error {
 	if err := abort.Err(); err != nil {
-		return fmt.Errorf("%w: %v", collectives.ErrAborted, err)
+		return fmt.Errorf("%w: %v", transport.ErrAborted, err)
 	}
 	b.steps++
 	switch {
@@ -159,20 +160,20 @@ func (b *backoff) step(abort *collectives.Abort) error {
 
 // tcpTransport receives pieces from sockets into a few slots of pinned memory, which all peers share.
 type tcpTransport struct {
-	*collectives.TCPLink
+	*tcp.Link
 	hostOnly
 	slots           *Memory
 	taken, released int
 }
 
 // OverTCP puts a TCP link under l. All ranks must pass the same pieceBytes.
-func (l *Link) OverTCP(tcp *collectives.TCPLink, pieceBytes int) error {
+func (l *Link) OverTCP(link *tcp.Link, pieceBytes int) error {
 	slots, err := l.gpu.Device.AllocHost(int64(window * pieceBytes))
 	if err != nil {
 		return err
 	}
 	l.pinned = append(l.pinned, slots)
-	return l.Over(&tcpTransport{TCPLink: tcp, hostOnly: hostOnly{pieceBytes}, slots: slots})
+	return l.Over(&tcpTransport{Link: link, hostOnly: hostOnly{pieceBytes}, slots: slots})
 }
 
 func (t *tcpTransport) Post(peer int, piece []byte) error { return t.Send(peer, piece) }

@@ -15,6 +15,8 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/linktest"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/rdma"
 	"busbw/rdma/verbstest"
 	"busbw/reports/skiptest"
@@ -77,7 +79,7 @@ type verbsCluster struct {
 	ranks []*verbsRank
 	team  collectives.Team
 	hubs  []*collectives.Hub
-	abort *collectives.Abort
+	abort *transport.Abort
 }
 
 func newVerbsCluster(t *testing.T, nodes []verbsNode, perNode, ports int, env map[string]string) *verbsCluster {
@@ -88,7 +90,7 @@ func newVerbsCluster(t *testing.T, nodes []verbsNode, perNode, ports int, env ma
 	hcas, err := rdma.HCAs(os.DirFS("/"))
 	ok(t, err)
 	rails, _ := rdma.Rails(hcas, settings)
-	c := &verbsCluster{abort: new(collectives.Abort)}
+	c := &verbsCluster{abort: new(transport.Abort)}
 	for range nodes {
 		c.hubs = append(c.hubs, collectives.NewHub(perNode, c.abort))
 	}
@@ -183,8 +185,8 @@ func TestEveryAlgorithmOverVerbs(t *testing.T) {
 			rng := rand.New(rand.NewPCG(29, uint64(seed)))
 			cluster := newVerbsCluster(t, c.nodes, c.perNode, c.ports, c.env)
 			ring := c.nodes[0].slots.Bytes * c.nodes[0].slots.Count
-			for _, op := range collectives.Ops() {
-				for _, name := range collectives.Algorithms(op) {
+			for _, op := range schedule.Ops() {
+				for _, name := range schedule.Algorithms(op) {
 					sizes := []int{0, rng.IntN(ring), (2+rng.IntN(3))*ring + rng.IntN(ring)}
 					if testing.Short() {
 						sizes = sizes[2:]
@@ -210,10 +212,10 @@ func TestEveryAlgorithmOverVerbs(t *testing.T) {
 }
 
 // randomCase has about so many bytes for each rank, and at least one element.
-func randomCase(t *testing.T, rng *rand.Rand, op collectives.Op, name string, team collectives.Team, bytes int) collectives.Case {
+func randomCase(t *testing.T, rng *rand.Rand, op schedule.Op, name string, team collectives.Team, bytes int) collectives.Case {
 	n := len(team.Global)
-	p := collectives.Params{Ranks: n, Root: rng.IntN(n), Nodes: team.Node, Pieces: 1 + rng.IntN(3), Channels: 1 + rng.IntN(2)}
-	schedule, err := collectives.New(op, name, p)
+	p := schedule.Params{Ranks: n, Root: rng.IntN(n), Nodes: team.Node, Pieces: 1 + rng.IntN(3), Channels: 1 + rng.IntN(2)}
+	schedule, err := schedule.New(op, name, p)
 	ok(t, err)
 	c := collectives.Case{Op: op, Root: p.Root, Schedule: schedule, InPlace: op.HasInPlace() && rng.IntN(2) == 0}
 	c.Dtype = []reduce.Dtype{reduce.Float, reduce.Double, reduce.Int32}[rng.IntN(3)]
@@ -250,17 +252,17 @@ func (h hasty) Reduce(peer int, dst, a []byte, k *reduce.Kernels) error {
 func TestMissingWaitOverVerbsIsFound(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		op    collectives.Op
+		op    schedule.Op
 		algo  string
 		sends bool
-	}{{"send", collectives.AllReduce, "ring", true}, {"release", collectives.Reduce, "chain", false}} {
+	}{{"send", schedule.AllReduce, "ring", true}, {"release", schedule.Reduce, "chain", false}} {
 		t.Run(c.name, func(t *testing.T) {
 			if !onFakeVerbs(t) {
 				return
 			}
 			node := verbsNode{true, true, Slots{Bytes: 2048, Count: 4}}
 			cluster := newVerbsCluster(t, []verbsNode{node, node}, 1, 1, nil)
-			schedule, err := collectives.New(c.op, c.algo, collectives.Params{Ranks: 2, Pieces: 32})
+			schedule, err := schedule.New(c.op, c.algo, schedule.Params{Ranks: 2, Pieces: 32})
 			ok(t, err)
 			one := collectives.Case{Op: c.op, Dtype: reduce.Float, Redop: reduce.Sum, Count: 16_000, Schedule: schedule}
 			ok(t, cluster.run(one))
@@ -280,13 +282,13 @@ func TestSlicedBroadcastAndReduce(t *testing.T) {
 		return
 	}
 	rng := rand.New(rand.NewPCG(29, 0))
-	c := &verbsCluster{abort: new(collectives.Abort), team: collectives.Team{Global: []int{0, 1, 2, 3, 4}, Node: make([]int, 5)}}
+	c := &verbsCluster{abort: new(transport.Abort), team: collectives.Team{Global: []int{0, 1, 2, 3, 4}, Node: make([]int, 5)}}
 	c.hubs = []*collectives.Hub{collectives.NewHub(5, c.abort)}
 	for _, q := range rankStores(t, 5, true) {
 		c.ranks = append(c.ranks, &verbsRank{store: q})
 	}
 	for i := range 16 {
-		op := []collectives.Op{collectives.Broadcast, collectives.Reduce}[i%2]
+		op := []schedule.Op{schedule.Broadcast, schedule.Reduce}[i%2]
 		one := randomCase(t, rng, op, "direct", c.team, 270_000+rng.IntN(9999))
 		if err := c.run(one); err != nil {
 			t.Fatalf("%s, %d × %s, %s, root %d, in place %t: %v", op, one.Count, one.Dtype, one.Redop, one.Root, one.InPlace, err)

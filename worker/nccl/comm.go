@@ -21,7 +21,7 @@ import (
 	"time"
 	"unsafe"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/stats"
 	"busbw/worker/nccl/pyenv"
 )
@@ -280,30 +280,30 @@ func (k *Comm) Queue(ctx context.Context, c Call, stream unsafe.Pointer) error {
 	t, o := C.int(dtypes[c.Dtype].id), C.int(redops[c.Redop].id)
 	all, block := C.size_t(c.Count), c.Count/int64(k.n)
 	b, st := C.size_t(block), C.nccl_stream(stream)
-	if block == 0 && (c.Op == collectives.Gather || c.Op == collectives.Scatter) {
+	if block == 0 && (c.Op == schedule.Gather || c.Op == schedule.Scatter) {
 		return nil // nccl-tests makes no call either
 	}
-	isExchange := c.Op == collectives.AllToAll || c.Op == collectives.Gather || c.Op == collectives.Scatter
+	isExchange := c.Op == schedule.AllToAll || c.Op == schedule.Gather || c.Op == schedule.Scatter
 	if isExchange && !k.hasExchanges {
 		return k.queueGroup(ctx, c, block, t, st)
 	}
 	var r C.nccl_result
 	switch c.Op {
-	case collectives.AllReduce:
+	case schedule.AllReduce:
 		r = C.nccl_all_reduce(in, out, all, t, o, k.c, st)
-	case collectives.Broadcast:
+	case schedule.Broadcast:
 		r = C.nccl_broadcast(in, out, all, t, C.int(c.Root), k.c, st)
-	case collectives.Reduce:
+	case schedule.Reduce:
 		r = C.nccl_reduce(in, out, all, t, o, C.int(c.Root), k.c, st)
-	case collectives.AllGather:
+	case schedule.AllGather:
 		r = C.nccl_all_gather(in, out, b, t, k.c, st)
-	case collectives.ReduceScatter:
+	case schedule.ReduceScatter:
 		r = C.nccl_reduce_scatter(in, out, b, t, o, k.c, st)
-	case collectives.AllToAll:
+	case schedule.AllToAll:
 		r = C.nccl_alltoall(in, out, b, t, k.c, st)
-	case collectives.Gather:
+	case schedule.Gather:
 		r = C.nccl_gather(in, out, b, t, C.int(c.Root), k.c, st)
-	case collectives.Scatter:
+	case schedule.Scatter:
 		r = C.nccl_scatter(in, out, b, t, C.int(c.Root), k.c, st)
 	default:
 		return k.queueGroup(ctx, c, block, t, st)
@@ -345,26 +345,26 @@ func (k *Comm) queueGroup(ctx context.Context, c Call, block int64, t C.int, st 
 	}
 	at := func(b []byte, i int) []byte { return b[int64(i)*size : int64(i+1)*size] }
 	switch c.Op {
-	case collectives.AllToAll:
+	case schedule.AllToAll:
 		for p := range k.n {
 			send(p, at(c.In, p), block)
 			receive(p, at(c.Out, p), block)
 		}
-	case collectives.Gather:
+	case schedule.Gather:
 		send(c.Root, c.In, block)
 		for p := range k.n {
 			if k.rank == c.Root {
 				receive(p, at(c.Out, p), block)
 			}
 		}
-	case collectives.Scatter:
+	case schedule.Scatter:
 		for p := range k.n {
 			if k.rank == c.Root {
 				send(p, at(c.In, p), block)
 			}
 		}
 		receive(c.Root, c.Out, block)
-	case collectives.SendRecv:
+	case schedule.SendRecv:
 		send((k.rank+1)%k.n, c.In, c.Count)
 		receive((k.rank+k.n-1)%k.n, c.Out, c.Count)
 	}

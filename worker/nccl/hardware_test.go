@@ -10,8 +10,8 @@ import (
 	"os"
 	"testing"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/worker/gpu"
 )
 
@@ -41,7 +41,7 @@ func TestHardwareSuite(t *testing.T) {
 				return
 			}
 			var out bytes.Buffer
-			if n, err := hardware(t, &out); err != nil || n != len(collectives.Ops()) || bytes.Count(out.Bytes(), []byte("\n")) != n+2 {
+			if n, err := hardware(t, &out); err != nil || n != len(schedule.Ops()) || bytes.Count(out.Bytes(), []byte("\n")) != n+2 {
 				t.Errorf("%d run, %v:\n%s", n, err, out.String())
 			}
 		})
@@ -64,7 +64,7 @@ func hardware(t *testing.T, out io.Writer) (rows int, err error) {
 	}
 	ranks := len(all)
 	fmt.Fprintf(out, "| NCCL %s, %d ranks on %d × %s | result |\n|---|---|\n", l, ranks, len(all), all[0].Name)
-	for _, op := range collectives.Ops() {
+	for _, op := range schedule.Ops() {
 		cases := 0
 		world(t, ranks, func(k *Comm, seat *gpu.RankContext) error {
 			for _, dtype := range reduce.Dtypes() {
@@ -84,9 +84,9 @@ func hardware(t *testing.T, out io.Writer) (rows int, err error) {
 					}
 					c := Call{Op: op, Dtype: dtype, Redop: redop, Root: ranks - 1, Count: count, In: in.Span(0, n), Out: res.Span(0, n)}
 					switch op {
-					case collectives.AllGather, collectives.Gather:
+					case schedule.AllGather, schedule.Gather:
 						c.In = in.Span(0, n/int64(ranks))
-					case collectives.ReduceScatter, collectives.Scatter:
+					case schedule.ReduceScatter, schedule.Scatter:
 						c.Out = res.Span(0, n/int64(ranks))
 					}
 					if err := once(k, seat, c); err != nil {

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 )
 
 // ErrAbsent means that no NCCL can be loaded.
@@ -124,7 +124,7 @@ var fp8MinExponent = map[reduce.Dtype]int{reduce.F8E4M3: 9, reduce.F8E5M2: 16}
 // Offers returns an error if an NCCL version cannot run an operation with this type, reduction, rank count and
 // compute capability (90 for 9.0). NCCL averages by multiplying each value by 1/ranks in the element type
 // (src/enqueue.cc, hostToDevRedOp); if that rounds to 0, every result is 0.
-func Offers(version, compute, ranks int, what collectives.Op, t reduce.Dtype, op reduce.Op) error {
+func Offers(version, compute, ranks int, what schedule.Op, t reduce.Dtype, op reduce.Op) error {
 	if !what.Reduces() {
 		op = reduce.Sum
 	} else if (t == reduce.F8E4M3 || t == reduce.F8E5M2) && compute < fp8MinCompute {
@@ -150,7 +150,7 @@ type Use struct {
 
 // Call is one rank's part of a collective. The buffers are in GPU memory, laid out as in collectives.Buffers.
 type Call struct {
-	Op      collectives.Op
+	Op      schedule.Op
 	Dtype   reduce.Dtype
 	Redop   reduce.Op
 	Root    int

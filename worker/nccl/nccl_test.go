@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/reports/hosttest"
 	"busbw/worker/gpu"
 	"busbw/worker/gpu/gputest"
@@ -83,11 +83,11 @@ func TestOperations(t *testing.T) {
 	}
 	const n, count = 3, 3 * 1024 * 5
 	type result struct{ in, out int } // in units of a block
-	sizes := map[collectives.Op]result{
-		collectives.AllReduce: {3, 3}, collectives.Broadcast: {3, 3}, collectives.Reduce: {3, 3}, collectives.AllGather: {1, 3}, collectives.ReduceScatter: {3, 1},
-		collectives.AllToAll: {3, 3}, collectives.Gather: {1, 3}, collectives.Scatter: {3, 1}, collectives.SendRecv: {3, 3},
+	sizes := map[schedule.Op]result{
+		schedule.AllReduce: {3, 3}, schedule.Broadcast: {3, 3}, schedule.Reduce: {3, 3}, schedule.AllGather: {1, 3}, schedule.ReduceScatter: {3, 1},
+		schedule.AllToAll: {3, 3}, schedule.Gather: {1, 3}, schedule.Scatter: {3, 1}, schedule.SendRecv: {3, 3},
 	}
-	for _, op := range collectives.Ops() {
+	for _, op := range schedule.Ops() {
 		world(t, n, func(k *Comm, seat *gpu.RankContext) error {
 			for _, dtype := range reduce.Dtypes() {
 				for _, redop := range reduce.Ops() {
@@ -138,28 +138,28 @@ func once(k *Comm, seat *gpu.RankContext, c Call) error {
 		return check(out, reduce.Source(c.Dtype, rank, from, len(out)))
 	}
 	switch c.Op {
-	case collectives.AllReduce:
+	case schedule.AllReduce:
 		return check(c.Out, reduce.Result(c.Dtype, c.Redop, k.n, 0, len(c.Out)))
-	case collectives.Reduce:
+	case schedule.Reduce:
 		if k.rank != c.Root {
 			return nil
 		}
 		return check(c.Out, reduce.Result(c.Dtype, c.Redop, k.n, 0, len(c.Out)))
-	case collectives.ReduceScatter:
+	case schedule.ReduceScatter:
 		return check(c.Out, reduce.Result(c.Dtype, c.Redop, k.n, int64(k.rank)*block, len(c.Out)))
-	case collectives.Broadcast:
+	case schedule.Broadcast:
 		return source(c.Out, c.Root, 0)
-	case collectives.Scatter:
+	case schedule.Scatter:
 		return source(c.Out, c.Root, int64(k.rank)*block)
-	case collectives.SendRecv:
+	case schedule.SendRecv:
 		return source(c.Out, (k.rank+k.n-1)%k.n, 0)
 	}
-	if c.Op == collectives.Gather && k.rank != c.Root {
+	if c.Op == schedule.Gather && k.rank != c.Root {
 		return nil
 	}
 	for i := range k.n {
 		from := int64(0)
-		if c.Op == collectives.AllToAll {
+		if c.Op == schedule.AllToAll {
 			from = int64(k.rank) * block
 		}
 		if err := source(c.Out[int64(i)*bytes:int64(i+1)*bytes], i, from); err != nil {
@@ -179,7 +179,7 @@ func TestWrong(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		err = once(k, seat, Call{Op: collectives.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: 256, In: m.Span(0, 1024), Out: m.Span(1024, 1024)})
+		err = once(k, seat, Call{Op: schedule.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: 256, In: m.Span(0, 1024), Out: m.Span(1024, 1024)})
 		if err == nil || !strings.Contains(err.Error(), "1 wrong elements, first 0") {
 			return fmt.Errorf("a wrong bit gave %v", err)
 		}
@@ -235,7 +235,7 @@ func TestCallsMakeNoThreads(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				c := Call{Op: collectives.AllReduce, Dtype: reduce.Float, Count: 256, In: m.Span(0, 1024), Out: m.Span(0, 1024)}
+				c := Call{Op: schedule.AllReduce, Dtype: reduce.Float, Count: 256, In: m.Span(0, 1024), Out: m.Span(0, 1024)}
 				fastest := time.Hour
 				for range 50 {
 					t0 := time.Now()
@@ -325,38 +325,38 @@ func TestVersions(t *testing.T) {
 			t.Errorf("%d: %s, want %s", v, got, want)
 		}
 	}
-	if err := Offers(22304, 90, 8, collectives.AllReduce, reduce.F8E4M3, reduce.Sum); err == nil || !strings.Contains(err.Error(), "2.24.0") {
+	if err := Offers(22304, 90, 8, schedule.AllReduce, reduce.F8E4M3, reduce.Sum); err == nil || !strings.Contains(err.Error(), "2.24.0") {
 		t.Error(err)
 	}
-	if err := Offers(20900, 90, 8, collectives.AllReduce, reduce.Float, reduce.Avg); err == nil {
+	if err := Offers(20900, 90, 8, schedule.AllReduce, reduce.Float, reduce.Avg); err == nil {
 		t.Error("avg before 2.10")
 	}
-	if err := Offers(22400, 100, 8, collectives.Reduce, reduce.F8E5M2, reduce.Avg); err != nil {
+	if err := Offers(22400, 100, 8, schedule.Reduce, reduce.F8E5M2, reduce.Avg); err != nil {
 		t.Error(err)
 	}
-	if err := Offers(22400, 80, 8, collectives.AllReduce, reduce.F8E5M2, reduce.Sum); err == nil || !strings.Contains(err.Error(), "9.0 and later, not 8.0") {
+	if err := Offers(22400, 80, 8, schedule.AllReduce, reduce.F8E5M2, reduce.Sum); err == nil || !strings.Contains(err.Error(), "9.0 and later, not 8.0") {
 		t.Error(err)
 	}
 	for _, n := range []int{512, 1000} { // 1/n rounds to 2⁻⁹, the smallest f8e4m3
-		if err := Offers(22400, 90, n, collectives.AllReduce, reduce.F8E4M3, reduce.Avg); err != nil {
+		if err := Offers(22400, 90, n, schedule.AllReduce, reduce.F8E4M3, reduce.Avg); err != nil {
 			t.Error(n, err)
 		}
 	}
-	if err := Offers(22400, 90, 1024, collectives.AllReduce, reduce.F8E4M3, reduce.Avg); err == nil || !strings.Contains(err.Error(), "by 1/1024") {
+	if err := Offers(22400, 90, 1024, schedule.AllReduce, reduce.F8E4M3, reduce.Avg); err == nil || !strings.Contains(err.Error(), "by 1/1024") {
 		t.Error(err)
 	}
 	for _, op := range []reduce.Op{reduce.Sum, reduce.Max} {
-		if err := Offers(22400, 90, 1024, collectives.AllReduce, reduce.F8E4M3, op); err != nil {
+		if err := Offers(22400, 90, 1024, schedule.AllReduce, reduce.F8E4M3, op); err != nil {
 			t.Error(op, err)
 		}
 	}
-	if err := Offers(22400, 90, 1<<16, collectives.Reduce, reduce.F8E5M2, reduce.Avg); err != nil {
+	if err := Offers(22400, 90, 1<<16, schedule.Reduce, reduce.F8E5M2, reduce.Avg); err != nil {
 		t.Error(err)
 	}
-	if err := Offers(22400, 90, 1<<17, collectives.Reduce, reduce.F8E5M2, reduce.Avg); err == nil {
+	if err := Offers(22400, 90, 1<<17, schedule.Reduce, reduce.F8E5M2, reduce.Avg); err == nil {
 		t.Error("1/2¹⁷ is not an f8e5m2")
 	}
-	for _, op := range []collectives.Op{collectives.AllGather, collectives.Broadcast, collectives.AllToAll} {
+	for _, op := range []schedule.Op{schedule.AllGather, schedule.Broadcast, schedule.AllToAll} {
 		if err := Offers(22400, 80, 8, op, reduce.F8E5M2, reduce.Avg); err != nil {
 			t.Error(op, err)
 		}
@@ -376,7 +376,7 @@ func TestAbortBesideCalls(t *testing.T) {
 		id, err := NewID()
 		err = errors.Join(err, play(d, 1, id, 0, func(k *Comm, seat *gpu.RankContext) error {
 			m, err := seat.Alloc(1024)
-			c := Call{Op: collectives.SendRecv, Dtype: reduce.Float, Count: 128, In: m.Span(0, 512), Out: m.Span(512, 512)}
+			c := Call{Op: schedule.SendRecv, Dtype: reduce.Float, Count: 128, In: m.Span(0, 512), Out: m.Span(512, 512)}
 			time.AfterFunc(10*time.Millisecond, func() { _ = k.Abort() })
 			for err == nil {
 				err = k.Queue(t.Context(), c, seat.Stream())

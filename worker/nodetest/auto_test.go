@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/textfmt"
@@ -55,8 +55,8 @@ func TestBenchGPUAuto(t *testing.T) {
 	fmt.Println("| modelled: nodes x GPUs, operation | auto chose | worst: time of auto / best | worst: time / that of twice the size |")
 	fmt.Println("|---|---|--:|--:|")
 	for _, layout := range []collective{{nodes: 2, ranks: 8}, {nodes: 1, ranks: 8}, {nodes: 2, ranks: 1}, {nodes: 4, ranks: 1}} {
-		for _, op := range []collectives.Op{
-			collectives.AllReduce, collectives.Broadcast, collectives.AllGather, collectives.ReduceScatter, collectives.Reduce,
+		for _, op := range []schedule.Op{
+			schedule.AllReduce, schedule.Broadcast, schedule.AllGather, schedule.ReduceScatter, schedule.Reduce,
 		} {
 			layout.op = op.String()
 			var misses []string
@@ -75,9 +75,9 @@ const resolution = 500e-9
 
 // measureCurves measures all algorithms. The large sizes take the model long. So they leave out an algorithm that is
 // behind auto, and whose time grows half as fast again.
-func measureCurves(t *testing.T, k collective, op collectives.Op) curves {
+func measureCurves(t *testing.T, k collective, op schedule.Op) curves {
 	c, all := startModelled(t, k.nodes), curves{}
-	algorithms := append(collectives.Algorithms(op), record.AutoAlgorithm)
+	algorithms := append(schedule.Algorithms(op), record.AutoAlgorithm)
 	all.add(t, c, k, algorithms, smallest, small, 9) // polling makes single times vary by 1 µs
 	all.add(t, c, k, algorithms, 2*small, middle, 1)
 	growth := func(name string) float64 { return all.seconds(name, middle) - all.seconds(name, middle/2) }
@@ -86,7 +86,7 @@ func measureCurves(t *testing.T, k collective, op collectives.Op) curves {
 		return behind && growth(name) > 1.5*growth(record.AutoAlgorithm)
 	})
 	all.add(t, c, k, algorithms, 2*middle, largest, 1)
-	for _, name := range append(collectives.Algorithms(op), record.AutoAlgorithm) {
+	for _, name := range append(schedule.Algorithms(op), record.AutoAlgorithm) {
 		line := fmt.Sprintf("%-12s", name)
 		for bytes := int64(smallest); bytes <= largest; bytes *= 2 {
 			line += fmt.Sprintf(" %6.1f", 1e6*all.seconds(name, bytes))

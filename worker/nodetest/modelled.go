@@ -18,7 +18,7 @@ type hook struct{ file, old, new string }
 func hooks() []hook {
 	const pause = "patience, sleepLimit := yieldFor, maxSleep"
 	const rest = "func rest(idle time.Duration) bool {"
-	const batch = "abort *collectives.Abort) error {"
+	const batch = "abort *transport.Abort) error {"
 	const stream = "switch p := k.queues.pair; {"
 	const now = "uint64_t rv_now(void) {"
 	const backoff = "b.steps++"

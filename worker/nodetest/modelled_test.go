@@ -14,7 +14,7 @@ import (
 	"sync"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )
@@ -137,7 +137,7 @@ func (c modelled) run(t *testing.T, k collective) (record.Result, counts) {
 // busbw returns the median bus bandwidth, GB/s.
 func busbw(t *testing.T, r record.Result) float64 {
 	t.Helper()
-	op, err := collectives.ParseOp(r.Op)
+	op, err := schedule.ParseOp(r.Op)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -72,8 +72,8 @@ func TestSmallGPUsHoldWhatIsLeft(t *testing.T) {
 	requireAllPlatforms(t)
 	t.Parallel()
 	u := newUser(t, smallMachine("hgx-h100", 1, "FAKECUDA_MEM=8"))
-	for _, op := range collectives.Ops() {
-		for _, algorithm := range collectives.Algorithms(op) {
+	for _, op := range schedule.Ops() {
+		for _, algorithm := range schedule.Algorithms(op) {
 			for _, placement := range []string{"out", "in"} {
 				const line = "busbw run -g 4 --scope intra -b 2M -e 32M -i 1M -n 1 -w 0 -c 0 --op %s --algo %s --inplace %s"
 				u.enter(fmt.Sprintf(line, op, algorithm, placement), 0)

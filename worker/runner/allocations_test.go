@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
@@ -38,7 +38,7 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 				return
 			}
 			req := withScopes(testRequest(t, c.settings...), record.GlobalScope)
-			req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce, collectives.AllToAll}, []string{"ring", "direct"}, []int64{4096}
+			req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce, schedule.AllToAll}, []string{"ring", "direct"}, []int64{4096}
 			req.Memory, req.Engines, req.NCCL = c.memory, []string{c.engine}, map[string]string{}
 			req.Redop, req.InPlace, req.Iterations, req.Checks, req.SkipLimits = reduce.Avg, []bool{false}, 1, 1, true
 			plan := testSpec(req.Settings, c.nodes...)

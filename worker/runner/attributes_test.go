@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -19,7 +19,7 @@ func TestStoredAttributesOfQueuePairs(t *testing.T) {
 	}
 	req := testRequest(t, "NCCL_IB_SL=9", "NCCL_IB_TC=106", "NCCL_IB_TIMEOUT=18", "NCCL_IB_RETRY_CNT=6", "NCCL_IB_QPS_PER_CONNECTION=2")
 	want := []string{"MTU 4096, GID row 0, SL 9, traffic class 106, P_Key row 0, timeout 18, retries 6, RNR retries 7, RNR timer 12"}
-	stored := openUnequalNodes(t, req).prepare(t, collectives.AllReduce, "ring", 1024).Verbs
+	stored := openUnequalNodes(t, req).prepare(t, schedule.AllReduce, "ring", 1024).Verbs
 	expectKnown(t, "attributes of a collective", stored.Attributes, want)
 	expectKnown(t, "its queue pairs", stored.QPs, 2)
 	expectKnown(t, "its MTU", stored.MTU, 4096)

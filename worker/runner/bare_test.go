@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -33,7 +33,7 @@ const turnsEach = 5
 // A cell is one collective of two ranks, with its arguments for bare.c.
 type cell struct {
 	link, kind string
-	op         collectives.Op
+	op         schedule.Op
 	coll       string
 	bytes      int64
 }
@@ -56,8 +56,8 @@ func TestBesideBare(t *testing.T) {
 	}
 	fmt.Println("| link | operation | size | bare / busbw | 95 % interval | bare µs | busbw µs | program |\n|---|---|---|---|---|---|---|---|")
 	for _, c := range []cell{
-		{record.LinkMemory, "sm", collectives.AllReduce, "allreduce", 0}, {record.LinkMemory, "sm", collectives.Broadcast, "bcast", 0},
-		{record.LinkTCP, "tcp", collectives.AllReduce, "allreduce", 0}, {record.LinkTCP, "tcp", collectives.Broadcast, "bcast", 0},
+		{record.LinkMemory, "sm", schedule.AllReduce, "allreduce", 0}, {record.LinkMemory, "sm", schedule.Broadcast, "bcast", 0},
+		{record.LinkTCP, "tcp", schedule.AllReduce, "allreduce", 0}, {record.LinkTCP, "tcp", schedule.Broadcast, "bcast", 0},
 	} {
 		for size := range strings.SplitSeq(*sizes, ",") {
 			if _, err := fmt.Sscan(size, &c.bytes); err != nil || c.bytes < 4 {
@@ -154,8 +154,8 @@ func (c cell) busbw(t *testing.T, program string) contestant {
 	if c.link == record.LinkTCP {
 		spec, req = testSpec(nil, 1, 1), withScopes(testRequest(t, "NCCL_IB_DISABLE=1"), record.CrossScope)
 	}
-	req.Ops, req.Algorithms, req.Sizes = []collectives.Op{c.op}, []string{record.AutoAlgorithm}, []int64{c.bytes}
-	req.InPlace, req.SkipLimits, spec.Settings = []bool{c.op == collectives.Broadcast}, true, req.Settings
+	req.Ops, req.Algorithms, req.Sizes = []schedule.Op{c.op}, []string{record.AutoAlgorithm}, []int64{c.bytes}
+	req.InPlace, req.SkipLimits, spec.Settings = []bool{c.op == schedule.Broadcast}, true, req.Settings
 	cases, _, err := req.Cases(spec.Nodes)
 	if err != nil {
 		t.Fatal(err)

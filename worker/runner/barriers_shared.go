@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/collectives"
 	"busbw/collectives/host"
+	"busbw/collectives/transport"
 )
 
 // A child has no connections. Its rank's thread in the runner takes part in each barrier for it, so barriers cost the
@@ -54,7 +54,7 @@ type barrierPage struct {
 // A sharedBarrier is either end of a barrierPage.
 type sharedBarrier struct {
 	*barrierPage
-	abort *collectives.Abort
+	abort *transport.Abort
 	spin  time.Duration // how long a wait polls before it sleeps
 }
 
@@ -68,7 +68,7 @@ const (
 const startLead = 20 * time.Microsecond
 
 // mapBarrier maps the page for the rest of the process's life.
-func mapBarrier(f *os.File, abort *collectives.Abort) (*sharedBarrier, error) {
+func mapBarrier(f *os.File, abort *transport.Abort) (*sharedBarrier, error) {
 	size := os.Getpagesize()
 	truncErr := f.Truncate(int64(size))
 	page, err := unix.Mmap(int(f.Fd()), 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_SHARED)

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 )
 
 // pastBarriers plays the other ranks, and records the calls. Its starts lie whole hours in the past, so that a
@@ -43,7 +43,7 @@ func (b *pastBarriers) ClockOffset(func() float64) (float64, bool, error) {
 
 // serveUntilCleanup returns the child's end of a page whose calls b answers.
 func (b *pastBarriers) serveUntilCleanup(t *testing.T) *sharedBarrier {
-	s := &sharedBarrier{barrierPage: &barrierPage{}, abort: &collectives.Abort{}}
+	s := &sharedBarrier{barrierPage: &barrierPage{}, abort: &transport.Abort{}}
 	go func() { s.abort.Set(cmp.Or(s.serve(b), io.EOF)) }()
 	t.Cleanup(func() { s.abort.Set(io.EOF) })
 	return s
@@ -72,7 +72,7 @@ func TestBarrierPageIsShared(t *testing.T) {
 }
 
 func TestChildWaitsForTheAgreedStart(t *testing.T) {
-	s := &sharedBarrier{barrierPage: &barrierPage{}, abort: &collectives.Abort{}}
+	s := &sharedBarrier{barrierPage: &barrierPage{}, abort: &transport.Abort{}}
 	go func() {
 		if s.await(&s.asked, 0) == nil {
 			s.start = machineClock() + 10*time.Millisecond
@@ -87,7 +87,7 @@ func TestChildWaitsForTheAgreedStart(t *testing.T) {
 
 func TestFailedBarrierIsNotAnswered(t *testing.T) {
 	for _, call := range []barrierCall{callBarrier, callStart, callClockOffset} {
-		s := &sharedBarrier{barrierPage: &barrierPage{call: call}, abort: &collectives.Abort{}}
+		s := &sharedBarrier{barrierPage: &barrierPage{call: call}, abort: &transport.Abort{}}
 		s.asked.Store(1)
 		s.abort.Set(io.EOF)
 		expectKnown(t, "runner", s.serve(&pastBarriers{hours: []int{1}, err: os.ErrClosed}), os.ErrClosed)

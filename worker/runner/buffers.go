@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/worker/gpu"
@@ -72,9 +74,9 @@ func (s *slots) plan(k *rank, c *activeCase, rotate bool, ranks int) {
 	if s.inPlace {
 		block := own.block() * int64(c.Dtype.Size())
 		switch c.Op {
-		case collectives.AllGather, collectives.Gather:
+		case schedule.AllGather, schedule.Gather:
 			s.inAt = int64(k.me) * block
-		case collectives.ReduceScatter, collectives.Scatter:
+		case schedule.ReduceScatter, schedule.Scatter:
 			s.outAt = int64(k.me) * block
 		}
 	}
@@ -121,17 +123,17 @@ func (c groupCase) sizes(me int) (in, out int64) {
 	}
 	root := me == c.Root
 	switch c.Op {
-	case collectives.Broadcast:
+	case schedule.Broadcast:
 		return at(root, all), all
-	case collectives.Reduce:
+	case schedule.Reduce:
 		return all, at(root, all)
-	case collectives.AllGather:
+	case schedule.AllGather:
 		return block, all
-	case collectives.ReduceScatter:
+	case schedule.ReduceScatter:
 		return all, block
-	case collectives.Gather:
+	case schedule.Gather:
 		return block, at(root, all)
-	case collectives.Scatter:
+	case schedule.Scatter:
 		return at(root, all), block
 	default: // all_reduce, alltoall, sendrecv
 		return all, all
@@ -160,7 +162,7 @@ func (s *slots) at(i int) collectives.Buffers {
 
 // A region is memory that successive cases reuse. It owns its registration.
 type region struct {
-	host           *collectives.HostBuffer
+	host           *host.Buffer
 	dev            *gpu.Memory      // used instead of host
 	gpuCtx         *gpu.RankContext // owns dev
 	size           int64
@@ -230,7 +232,7 @@ func (g *region) grow(size int64, huge bool, source memorySource, gpuCtx *gpu.Ra
 	}
 	switch {
 	case gpuCtx == nil:
-		g.host, err = collectives.AllocData(size, huge)
+		g.host, err = host.AllocData(size, huge)
 	case source != fromDriver && size > 0:
 		g.dev, err = allocNCCL(gpuCtx, size)
 	default:
@@ -252,7 +254,7 @@ func (r *runner) allocate(c *activeCase, b launch.CaseBody) (refused string, err
 	if r.gpus.islands != nil {
 		return r.allocateGPU(c, b)
 	}
-	have, err := collectives.MemoryAvailable()
+	have, err := host.MemoryAvailable()
 	if err != nil {
 		return "", err
 	}
@@ -434,7 +436,7 @@ type cachePolicy struct {
 // larger.
 func (c *cachePolicy) useCaches(bytes int64, try func(stream bool) (time.Duration, error)) (bool, error) {
 	if c.maxBytes == 0 {
-		c.maxBytes, c.cachedIsFaster = max(collectives.CacheBytes(), collectives.MostMeasuredCache), map[int64]bool{}
+		c.maxBytes, c.cachedIsFaster = max(host.CacheBytes(), host.MaxAssumedCache), map[int64]bool{}
 	}
 	if bytes <= alwaysCachedBytes || bytes > c.maxBytes {
 		return bytes <= alwaysCachedBytes, nil
@@ -457,7 +459,7 @@ func (r *runner) copyTime(stream bool) (time.Duration, error) {
 	err := r.onActiveRanks(func(k *rank) error {
 		s, n := &k.slots, int64(k.slots.count)
 		spans := [][]byte{s.in.Span(0, n*s.strideIn), s.out.Span(0, n*s.strideOut), s.work.Span(0, n*s.strideWork)}
-		sum.Add(int64(collectives.CopyTime(spans, stream)))
+		sum.Add(int64(host.CopyTime(spans, stream)))
 		return nil
 	})
 	return time.Duration(sum.Load()), err

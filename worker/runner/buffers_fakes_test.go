@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/worker/gpu"
 )
@@ -103,7 +104,7 @@ func TestHostRegionIsRegisteredOnce(t *testing.T) {
 		return
 	}
 	l := twoPortNodes(t, "host", 1)
-	l.prepare(t, collectives.SendRecv, "direct", 1024)
+	l.prepare(t, schedule.SendRecv, "direct", 1024)
 	k := l.ranks()[1]
 	again := k.slots.in
 	again.registration = nil

@@ -10,6 +10,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
@@ -48,16 +49,16 @@ func TestDataAfterTrial(t *testing.T) {
 
 func TestInputAndOutputOfEachOperation(t *testing.T) {
 	// 15 floats on 3 ranks are 60 bytes, in blocks of 20.
-	for op, want := range map[collectives.Op][]int64{ // input and output of the root, then of another rank
-		collectives.AllReduce:     {60, 60, 60, 60},
-		collectives.AllToAll:      {60, 60, 60, 60},
-		collectives.SendRecv:      {60, 60, 60, 60},
-		collectives.Broadcast:     {60, 60, 0, 60},
-		collectives.Reduce:        {60, 60, 60, 0},
-		collectives.AllGather:     {20, 60, 20, 60},
-		collectives.ReduceScatter: {60, 20, 60, 20},
-		collectives.Gather:        {20, 60, 20, 0},
-		collectives.Scatter:       {60, 20, 0, 20},
+	for op, want := range map[schedule.Op][]int64{ // input and output of the root, then of another rank
+		schedule.AllReduce:     {60, 60, 60, 60},
+		schedule.AllToAll:      {60, 60, 60, 60},
+		schedule.SendRecv:      {60, 60, 60, 60},
+		schedule.Broadcast:     {60, 60, 0, 60},
+		schedule.Reduce:        {60, 60, 60, 0},
+		schedule.AllGather:     {20, 60, 20, 60},
+		schedule.ReduceScatter: {60, 20, 60, 20},
+		schedule.Gather:        {20, 60, 20, 0},
+		schedule.Scatter:       {60, 20, 0, 20},
 	} {
 		c := groupCase{collectives.Case{Op: op, Dtype: reduce.Float, Count: 15, Root: 1}, 3}
 		rootIn, rootOut := c.sizes(1)
@@ -70,26 +71,26 @@ func TestInputAndOutputOfEachOperation(t *testing.T) {
 func TestLayoutOfSlots(t *testing.T) {
 	const page = 4096
 	for name, c := range map[string]struct {
-		op       collectives.Op
+		op       schedule.Op
 		nccl     bool
 		register string
 		want     slots
 	}{
-		"separate buffers": {op: collectives.AllGather,
+		"separate buffers": {op: schedule.AllGather,
 			want: slots{needIn: page, needOut: 3 * page, inAt: 8, outAt: 8, strideIn: 2 * page, strideOut: 4 * page}},
-		"the input is its block of the output": {op: collectives.AllGather,
+		"the input is its block of the output": {op: schedule.AllGather,
 			want: slots{inPlace: true, needIn: page, needOut: 3 * page, inAt: 2*page + 8, outAt: 8, strideOut: 4 * page}},
-		"the output is its block of the input": {op: collectives.ReduceScatter,
+		"the output is its block of the input": {op: schedule.ReduceScatter,
 			want: slots{inPlace: true, needIn: 3 * page, needOut: page, inAt: 8, outAt: 2*page + 8, strideOut: 4 * page}},
-		"no output": {op: collectives.Gather, want: slots{inPlace: true, needIn: page, inAt: 2*page + 8, strideOut: 4 * page}},
-		"no input":  {op: collectives.Scatter, want: slots{inPlace: true, needOut: page, outAt: 2*page + 8, strideOut: 4 * page}},
-		"registered buffers are the root's, in equal slots": {op: collectives.Scatter, nccl: true, register: launch.RegisterLocal,
+		"no output": {op: schedule.Gather, want: slots{inPlace: true, needIn: page, inAt: 2*page + 8, strideOut: 4 * page}},
+		"no input":  {op: schedule.Scatter, want: slots{inPlace: true, needOut: page, outAt: 2*page + 8, strideOut: 4 * page}},
+		"registered buffers are the root's, in equal slots": {op: schedule.Scatter, nccl: true, register: launch.RegisterLocal,
 			want: slots{needIn: 3 * page, needOut: page, inAt: 8, outAt: 8, strideIn: 4 * page, strideOut: 4 * page,
 				source: fromNCCLRegister}},
-		"a small registered input": {op: collectives.Gather, nccl: true, register: launch.RegisterLocal,
+		"a small registered input": {op: schedule.Gather, nccl: true, register: launch.RegisterLocal,
 			want: slots{needIn: page, needOut: 3 * page, inAt: 8, outAt: 8, strideIn: 4 * page, strideOut: 4 * page,
 				source: fromNCCLRegister}},
-		"registered in place": {op: collectives.Reduce, nccl: true, register: launch.RegisterSymmetric,
+		"registered in place": {op: schedule.Reduce, nccl: true, register: launch.RegisterSymmetric,
 			want: slots{inPlace: true, needIn: 3 * page, needOut: 3 * page, inAt: 8, outAt: 8, strideOut: 4 * page,
 				source: fromNCCLRegister}},
 	} {
@@ -107,7 +108,7 @@ func TestLayoutOfSlots(t *testing.T) {
 
 // bytesCase returns an AllReduce of bytes on ranks 2 and 3.
 func bytesCase(bytes int64) *activeCase {
-	return &activeCase{groups: [][]int{{2, 3}}, Case: collectives.Case{Op: collectives.AllReduce, Dtype: reduce.Uint8, Count: bytes}}
+	return &activeCase{groups: [][]int{{2, 3}}, Case: collectives.Case{Op: schedule.AllReduce, Dtype: reduce.Uint8, Count: bytes}}
 }
 
 func TestWhoSharesARotation(t *testing.T) {

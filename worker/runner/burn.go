@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/coordinator/launch"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
@@ -71,7 +71,7 @@ func (r *runner) runBurner(b *burner, stop <-chan struct{}) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	defer close(b.results)
-	collectives.Spread(r.cpus) // on any CPU
+	host.Unpin(r.cpus) // on any CPU
 	if err := b.run(stop); err != nil {
 		b.err = fmt.Errorf("%s, during the compute load: %w", b.Info, err)
 		r.fail(b.err)

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/worker/gpu"
 	"busbw/worker/gpu/gputest"
@@ -24,7 +24,7 @@ func TestGPUBurn(t *testing.T) {
 		return
 	}
 	req := withScopes(gpuRequest(t), "intra")
-	req.Ops, req.Algorithms, req.Sizes, req.Checks = []collectives.Op{collectives.AllReduce}, []string{"ring"}, []int64{50_000}, 1
+	req.Ops, req.Algorithms, req.Sizes, req.Checks = []schedule.Op{schedule.AllReduce}, []string{"ring"}, []int64{50_000}, 1
 	s, _, err := openBench(t, testSpec(nil, 3), req)
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
@@ -163,7 +164,7 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 	if c.groups, err = launch.GroupsOf(b, r.spec.Nodes); err != nil {
 		return nil, err
 	}
-	if c.Op, err = collectives.ParseOp(b.Op); err != nil {
+	if c.Op, err = schedule.ParseOp(b.Op); err != nil {
 		return nil, err
 	}
 	if c.Dtype, err = reduce.ParseDtype(b.Dtype); err != nil {
@@ -203,12 +204,12 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 // withSchedule returns c with the count and the schedule of a group.
 func (r *runner) withSchedule(c collectives.Case, b launch.CaseBody, group []int) (_ collectives.Case, err error) {
 	shape, _ := b.ShapeOf(len(group))
-	p := collectives.Params{Ranks: len(group), Root: b.Root, Pieces: shape.Pieces, Channels: b.Channels, Rails: b.Rails}
+	p := schedule.Params{Ranks: len(group), Root: b.Root, Pieces: shape.Pieces, Channels: b.Channels, Rails: b.Rails}
 	for _, rank := range group {
 		p.Nodes = append(p.Nodes, launch.NodeOf(r.spec.Nodes, rank))
 	}
 	c.Count = shape.Count
-	c.Schedule, err = collectives.New(c.Op, b.Algorithm, p)
+	c.Schedule, err = schedule.New(c.Op, b.Algorithm, p)
 	return c, err
 }
 

@@ -5,7 +5,7 @@ package runner
 import (
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 )
@@ -65,7 +65,7 @@ func TestSocketsAreThoseOfRanksWithRemotePeers(t *testing.T) {
 	req := testRequest(t, "NCCL_SOCKET_NTHREADS=2", "NCCL_NSOCKS_PERTHREAD=3", "NCCL_IB_DISABLE=1")
 	req.Memory = "host"
 	l := new(openLaunch).open(t, req, 2, 1)
-	l.prepare(t, collectives.AllReduce, "ring", 240)
+	l.prepare(t, schedule.AllReduce, "ring", 240)
 	for want, group := range map[string][]int{"tcp 6 2": {1, 2}, "memory": {0, 1}} {
 		reply := command[launch.CaseReply](t, l, launch.KindCase, groupsBody(l.runners[0], group))[0]
 		expectValues(t, want, reply.Link, reply.Effective["sockets"], reply.Effective["socket threads"])
@@ -120,7 +120,7 @@ func TestChildPreparesACaseWithoutAListener(t *testing.T) {
 func TestSingleSocketIsReported(t *testing.T) {
 	req := testRequest(t, "NCCL_SOCKET_NTHREADS=1", "NCCL_NSOCKS_PERTHREAD=1", "NCCL_IB_DISABLE=1")
 	req.Memory = "host"
-	got := new(openLaunch).open(t, req, 1, 1).prepare(t, collectives.SendRecv, "direct", 240)
+	got := new(openLaunch).open(t, req, 1, 1).prepare(t, schedule.SendRecv, "direct", 240)
 	expectKnown(t, "sockets", got.Effective["sockets"], "1")
 }
 

@@ -9,7 +9,9 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
@@ -39,10 +41,10 @@ func TestCaseIsParsed(t *testing.T) {
 		pieces int
 		nodes  []int
 	}{{600, 6, []int{2, 2, 1}}, {400, 4, []int{1, 0}}} {
-		s, err := collectives.New(collectives.Reduce, "ring",
-			collectives.Params{Ranks: len(want.nodes), Root: 1, Nodes: want.nodes, Pieces: want.pieces, Channels: 2})
+		s, err := schedule.New(schedule.Reduce, "ring",
+			schedule.Params{Ranks: len(want.nodes), Root: 1, Nodes: want.nodes, Pieces: want.pieces, Channels: 2})
 		must(t, err)
-		expectKnown(t, fmt.Sprint("group ", g), c.inGroup(g), groupCase{collectives.Case{Op: collectives.Reduce, Dtype: reduce.Double,
+		expectKnown(t, fmt.Sprint("group ", g), c.inGroup(g), groupCase{collectives.Case{Op: schedule.Reduce, Dtype: reduce.Double,
 			Redop: reduce.Max, Root: 1, InPlace: true, Count: want.count, Schedule: s}, len(want.nodes)})
 	}
 	var places [][]any
@@ -169,7 +171,7 @@ func TestProgressIsThatOfTheFirstSlowestRank(t *testing.T) {
 func TestOnlyCasesOnNCCLGoToTheChildren(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, scripts := scriptedChildren(t, launch.CaseReply{Link: "nccl"})
-		r.listener, r.addrs, r.hub = new(collectives.TCPListener), make([]string, 2), collectives.NewHub(1, r.abort)
+		r.listener, r.addrs, r.hub = new(tcp.Listener), make([]string, 2), collectives.NewHub(1, r.abort)
 		b := groupsBody(r, []int{2})
 		b.NCCL = [][]byte{{1}}
 		expectKnown(t, "link", replyTo[launch.CaseReply](t, r, launch.KindCase, b).Link, "nccl")

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -174,7 +174,7 @@ func runInChildren[T any](r *runner, kind string, body any) ([]T, error) {
 		c.send(kind, body)
 	}
 	err := r.onRanks(r.ranks, func(k *rank) error {
-		collectives.Spread(r.cpus, k.place.CPUs...) // so that it can make way for its child
+		host.Unpin(r.cpus, k.place.CPUs...) // so that it can make way for its child
 		err := all[k.global-r.first].barrier.serve(k.barriers())
 		r.abort.Set(err)
 		return err

@@ -10,7 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/record"
@@ -285,7 +286,7 @@ func TestRetransmitsOfChildrenAddUp(t *testing.T) {
 
 // lostPeerBarrier returns a barrier that fails with io.EOF.
 func lostPeerBarrier() *sharedBarrier {
-	b := &sharedBarrier{barrierPage: &barrierPage{}, abort: &collectives.Abort{}}
+	b := &sharedBarrier{barrierPage: &barrierPage{}, abort: &transport.Abort{}}
 	b.abort.Set(io.EOF)
 	return b
 }
@@ -303,11 +304,11 @@ func TestRunnerMakesWayForItsChildren(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, _ := scriptedChildren(t, nil)
 		r.machines[0], r.spec.Nodes[1].Ranks = "another", 0 // so any machine has enough CPUs
-		must(t, r.onRanks(r.ranks, func(*rank) error { collectives.Pin(r.cpus, 0); return nil }))
+		must(t, r.onRanks(r.ranks, func(*rank) error { host.Pin(r.cpus, 0); return nil }))
 		dispatchedReply(t, r, launch.KindCheck, nil)
 		expectPrinted(t, "it polls only briefly", "10ms", r.children.Load().all[0].barrier.spin)
 		must(t, r.onRanks(r.ranks, func(*rank) error {
-			expectWhole(t, "its thread is no longer pinned", collectives.Pinned() < 0, r.cpus.Count() > 1)
+			expectWhole(t, "its thread is no longer pinned", host.PinnedCPU() < 0, r.cpus.Count() > 1)
 			return nil
 		}))
 	})

@@ -22,7 +22,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/worker/gpu"
 	"busbw/worker/gpu/gputest"
@@ -31,8 +33,8 @@ import (
 
 // emptyNode returns the runner of one node of a launch, on a machine without files. It has only its ranks' threads.
 func emptyNode(t *testing.T, node int, ranks ...int) *runner {
-	r := &runner{spec: testSpec(nil, ranks...), abort: &collectives.Abort{}, root: fstest.MapFS{}, env: ncclenv.From(nil),
-		out: json.NewEncoder(io.Discard), cpus: collectives.Allowed(), hub: &collectives.Hub{}, machines: make([]string, len(ranks))}
+	r := &runner{spec: testSpec(nil, ranks...), abort: &transport.Abort{}, root: fstest.MapFS{}, env: ncclenv.From(nil),
+		out: json.NewEncoder(io.Discard), cpus: host.AllowedCPUs(), hub: &collectives.Hub{}, machines: make([]string, len(ranks))}
 	r.spec.Node, r.first = node, r.firstOf(node)
 	for i := range ranks[node] {
 		k := &rank{global: r.first + i, me: r.first + i, work: make(chan func())}

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
@@ -70,7 +70,7 @@ func TestKnownUseOfGPUDirect(t *testing.T) {
 	} {
 		req := gpuRequest(t, append(strings.Fields(setting), "NCCL_BUFFSIZE=131072")...)
 		l := (&openLaunch{rails: []string{"mlx5_0", "mlx5_1"}}).open(t, req, 1, 1)
-		r := l.prepare(t, collectives.SendRecv, "direct", 4096)
+		r := l.prepare(t, schedule.SendRecv, "direct", 4096)
 		p := command[launch.PathsReply](t, l, launch.KindPaths, nil)[1]
 		expectValues(t, want, p.Writes.Ranks, p.Reads.Ranks, p.Fallback != "", p.Graph, r.Effective[record.GPURegistration])
 	}
@@ -187,7 +187,7 @@ func TestTrialOfQueuePairs(t *testing.T) {
 	req := testRequest(t)
 	req.Memory = "host"
 	l := (&openLaunch{rails: []string{"mlx5_0", "mlx5_1"}}).open(t, req, 1, 1)
-	l.prepare(t, collectives.SendRecv, "direct", 1024)
+	l.prepare(t, schedule.SendRecv, "direct", 1024)
 	for _, step := range []launch.TryStep{launch.TryConnect, launch.TrySend, launch.TryClose} {
 		for node, reply := range command[launch.TryReply](t, l, launch.KindTry, launch.TryBody{Step: step}) {
 			if isOpen := l.ranks()[node].queues.trial != nil; reply.Failure != "" || isOpen == (step == launch.TryClose) {
@@ -220,7 +220,7 @@ func TestRepliesOfChildrenAreMerged(t *testing.T) {
 	}
 	const ranks = 3
 	l := new(openLaunch).open(t, ncclRequest(t, "nccl"), ranks)
-	l.prepare(t, collectives.AllReduce, "auto", 1024)
+	l.prepare(t, schedule.AllReduce, "auto", 1024)
 	body := launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1, Starts: true}
 	b := command[launch.BatchReply](t, l, launch.KindBatch, body)[0]
 	expectValues(t, fmt.Sprint(ranks, ranks, ranks), len(l.runners[0].children.Load().all), b.Ranks, len(b.RankP50))

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -73,7 +73,7 @@ func TestOnlyPairTestsOfNCCLAvoidBBR(t *testing.T) {
 		return
 	}
 	req, spec := ncclRequest(t, "nccl"), testSpec(nil, 1, 1)
-	req.Layout, req.Scopes, req.Ops = record.Threads, []string{record.GlobalScope}, []collectives.Op{collectives.AllReduce}
+	req.Layout, req.Scopes, req.Ops = record.Threads, []string{record.GlobalScope}, []schedule.Op{schedule.AllReduce}
 	runners := make(chan func(io.Reader, io.Writer) error, 2)
 	runners <- runHere
 	runners <- runInChild // NCCL has one log per process

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/collectives"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/record"
@@ -92,7 +92,7 @@ func (r *runner) fatalEvent() error {
 	for i, devices := range r.opened.byRank {
 		for _, d := range devices {
 			if err := d.FatalEvent(); err != nil {
-				return &collectives.LinkError{Rank: r.first + i, Peer: -1, Link: record.LinkVerbs, Err: err}
+				return &transport.LinkError{Rank: r.first + i, Peer: -1, Link: record.LinkVerbs, Err: err}
 			}
 		}
 	}

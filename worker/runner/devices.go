@@ -8,7 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/hardware"
@@ -118,7 +119,7 @@ func runOnCPUs(list string, f func()) {
 		defer close(done)
 		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
 		if cpus, err := topo.ParseCPUs(list); err == nil && cpus != nil {
-			collectives.Pin(collectives.Allowed(), 0, cpus...)
+			host.Pin(host.AllowedCPUs(), 0, cpus...)
 		}
 		f()
 	}()
@@ -197,7 +198,7 @@ type deviceMemory func(*rdma.Device) (*rdma.Region, func() error, error)
 
 // timeLoopback connects a port to itself and times RDMA writes.
 func (r *runner) timeLoopback(d *rdma.Device, b launch.DevicesBody, qps int, memory deviceMemory) (times launch.PairTimes, err error) {
-	abort := &collectives.Abort{} // stops the server if the client fails
+	abort := &transport.Abort{} // stops the server if the client fails
 	var ends [2]*rdma.Pair
 	for i := range ends {
 		cfg := rdma.PairConfig{Rank: i, Peer: 1 - i, QPs: qps, MaxSize: b.Bytes, Abort: abort}

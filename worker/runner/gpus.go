@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -174,9 +175,9 @@ func (r *runner) whyNoPeerAccess(i, j int, near gpuTopology) (string, error) {
 // With NCCL the thread may use all nearby CPUs: NCCL's threads inherit the affinity (src/graph/topo.cc,
 // ncclTopoGetCpuAffinity), and would otherwise share one CPU with a spinning rank.
 func (k *rank) bindGPU(r *runner, onNCCL bool) error {
-	collectives.Spread(r.cpus, k.place.CPUs...) // the driver starts threads too
+	host.Unpin(r.cpus, k.place.CPUs...) // the driver starts threads too
 	if !onNCCL {
-		defer collectives.Pin(r.cpus, k.place.Turn, k.place.CPUs...)
+		defer host.Pin(r.cpus, k.place.Turn, k.place.CPUs...)
 	}
 	if k.gpuCtx != nil {
 		return nil

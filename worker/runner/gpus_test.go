@@ -12,9 +12,11 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -58,7 +60,7 @@ func TestEveryCaseOnGPUs(t *testing.T) {
 	req.SkipLimits = false
 	req.Sizes, req.Algorithms, req.Checks = []int64{4, 40_000}, []string{"auto", "ring", "tree"}, 1
 	if testing.Short() {
-		req.Ops = []collectives.Op{collectives.AllReduce, collectives.AllToAll}
+		req.Ops = []schedule.Op{schedule.AllReduce, schedule.AllToAll}
 	}
 	all := measureSample(t, testSpec(nil, 2, 2), req, 24)
 	if got := linkNames(all); !slices.Equal(got, []string{"cross tcp", "global cuda+tcp", "intra cuda"}) {
@@ -107,8 +109,8 @@ func TestPathsBetweenGPUs(t *testing.T) {
 				return
 			}
 			req := withScopes(gpuRequest(t, c.nccl...), "intra")
-			req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce,
-				collectives.AllGather}, []string{"ring", "direct"}, []int64{50_000}
+			req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce,
+				schedule.AllGather}, []string{"ring", "direct"}, []int64{50_000}
 			req.Dtype, req.Redop = reduce.Half, reduce.Avg
 			all := measureSample(t, testSpec(nil, 4), req, 2)
 			if got := linkNames(all); !slices.Equal(got, []string{"intra " + c.want}) {
@@ -158,7 +160,7 @@ func TestMemorySelection(t *testing.T) {
 			req := withScopes(gpuRequest(t), "intra")
 			req.Memory = c.memory
 			req.SkipLimits = c.want == "host" && testing.Short()
-			req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce}, []string{"ring"}, []int64{1000}
+			req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce}, []string{"ring"}, []int64{1000}
 			s, facts, err := openBench(t, testSpec(nil, 2), req)
 			text := strings.Join(facts, "; ")
 			if err != nil {
@@ -196,7 +198,7 @@ func TestGPUMemoryRunsOut(t *testing.T) {
 	}
 	req := withScopes(gpuRequest(t), "intra")
 	req.SkipLimits = false
-	req.Ops, req.Algorithms, req.Sizes, req.InPlace = []collectives.Op{collectives.AllReduce}, []string{"ring"}, []int64{1000,
+	req.Ops, req.Algorithms, req.Sizes, req.InPlace = []schedule.Op{schedule.AllReduce}, []string{"ring"}, []int64{1000,
 		2000, 64 << 20, 3 << 20}, []bool{false}
 	s, _, err := openBench(t, testSpec(nil, 2), req)
 	if err != nil {
@@ -222,7 +224,7 @@ func TestBrokenKernelIsCounted(t *testing.T) {
 				return
 			}
 			req := withScopes(gpuRequest(t), "intra")
-			req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce}, []string{"ring"}, []int64{4000}
+			req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce}, []string{"ring"}, []int64{4000}
 			s, _, err := openBench(t, testSpec(nil, 2), req)
 			if err != nil {
 				t.Fatal(err)
@@ -263,7 +265,7 @@ func TestRanksMoveToTheirGPUs(t *testing.T) {
 
 // runnerWithGPUs returns a runner with two ranks. GPU 0 is near the process's last CPU, and GPU 1 near its first.
 func runnerWithGPUs(t *testing.T) (r *runner, cpus []int) {
-	all := collectives.Allowed()
+	all := host.AllowedCPUs()
 	if all.Count() < 2 {
 		t.Skip("one CPU only")
 	}
@@ -277,7 +279,7 @@ func runnerWithGPUs(t *testing.T) (r *runner, cpus []int) {
 	for i, pci := range []string{"0000:18:00.0", "0000:28:00.0"} { // the fake driver's addresses
 		root["sys/bus/pci/devices/"+pci+"/local_cpulist"] = &fstest.MapFile{Data: fmt.Appendln(nil, cpus[i])}
 	}
-	r = &runner{spec: testSpec(nil, 2), abort: &collectives.Abort{}, root: root}
+	r = &runner{spec: testSpec(nil, 2), abort: &transport.Abort{}, root: root}
 	if err := r.start(); err != nil {
 		t.Fatal(err)
 	}
@@ -290,7 +292,7 @@ func runnerWithGPUs(t *testing.T) (r *runner, cpus []int) {
 
 // pinned returns the CPU to which a local rank's thread is pinned, or -1.
 func (r *runner) pinned(local int) (cpu int) {
-	_ = r.onRanks(r.ranks[local:local+1], func(*rank) error { cpu = collectives.Pinned(); return nil }) // cannot fail
+	_ = r.onRanks(r.ranks[local:local+1], func(*rank) error { cpu = host.PinnedCPU(); return nil }) // cannot fail
 	return cpu
 }
 
@@ -319,7 +321,7 @@ func TestIslandsThatSettingsMake(t *testing.T) {
 }
 
 func TestIslandsMustFitTheLaunch(t *testing.T) {
-	r := &runner{spec: testSpec(nil, 1, 2), abort: &collectives.Abort{}}
+	r := &runner{spec: testSpec(nil, 1, 2), abort: &transport.Abort{}}
 	fits := func(islands ...[]int) bool { return r.bindGPUs(launch.CaseBody{Islands: islands}) == nil }
 	expectPrinted(t, "without GPUs", "false", fits([]int{0}, []int{0, 1}))
 	r.gpus.own = gpusByOrdinal(0)

@@ -17,7 +17,8 @@ import (
 	"time"
 	"unsafe"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -38,7 +39,7 @@ type openLaunch struct {
 func (l *openLaunch) start(t *testing.T, settings map[string]string, nodes ...int) []launch.Node {
 	spec := testSpec(settings, nodes...)
 	for spec.Node = range nodes {
-		r := &runner{version: "test", spec: spec, abort: &collectives.Abort{}, root: os.DirFS("/"), out: json.NewEncoder(io.Discard),
+		r := &runner{version: "test", spec: spec, abort: &transport.Abort{}, root: os.DirFS("/"), out: json.NewEncoder(io.Discard),
 			net: netCounters{read: rdma.InterfaceCounters, retransmits: totalRetransmits}}
 		must(t, r.start())
 		t.Cleanup(r.stop)
@@ -86,9 +87,9 @@ func command[Reply any](t *testing.T, l *openLaunch, kind string, body any) []Re
 }
 
 // prepare measures a collective of all ranks, which stays the runners' case.
-func (l *openLaunch) prepare(t *testing.T, op collectives.Op, algorithm string, bytes int64) record.Result {
+func (l *openLaunch) prepare(t *testing.T, op schedule.Op, algorithm string, bytes int64) record.Result {
 	t.Helper()
-	l.req.Ops, l.req.Algorithms, l.req.Sizes = []collectives.Op{op}, []string{algorithm}, []int64{bytes}
+	l.req.Ops, l.req.Algorithms, l.req.Sizes = []schedule.Op{op}, []string{algorithm}, []int64{bytes}
 	l.req.Scopes, l.req.InPlace = []string{record.GlobalScope}, []bool{false}
 	cases, _, err := l.req.Cases(l.bench.Nodes)
 	must(t, err)
@@ -120,7 +121,7 @@ const minPayload = 256
 
 // A tappedLink calls a test's functions for the messages of a rank.
 type tappedLink struct {
-	collectives.Link
+	transport.Link
 	sending  func(payload bool)
 	received func(payload []byte) error
 }
@@ -161,8 +162,8 @@ func TestOneWrongElementOnEachRank(t *testing.T) {
 			req := allOverLinks(t)
 			req.Memory, req.NoGraph = memory, true
 			l := new(openLaunch).open(t, req, 2, 3)
-			for op, algorithm := range map[collectives.Op]string{
-				collectives.AllReduce: "ring", collectives.AllGather: "ring", collectives.AllToAll: "direct", collectives.SendRecv: "direct",
+			for op, algorithm := range map[schedule.Op]string{
+				schedule.AllReduce: "ring", schedule.AllGather: "ring", schedule.AllToAll: "direct", schedule.SendRecv: "direct",
 			} {
 				l.prepare(t, op, algorithm, 5*1024)
 				for _, k := range l.ranks() {
@@ -208,7 +209,7 @@ func TestKernelStopsWriting(t *testing.T) {
 	l := new(openLaunch).open(t, gpuRequest(t), ranks)
 	for _, algorithm := range []string{"ring", "tree", "direct"} {
 		t.Setenv("FAKECUDA_BAD", "")
-		l.prepare(t, collectives.AllReduce, algorithm, 4*elements)
+		l.prepare(t, schedule.AllReduce, algorithm, 4*elements)
 		t.Setenv("FAKECUDA_BAD", "sum_float")
 		if wrong, _ := l.validate(t, 1); wrong != ranks*elements {
 			t.Errorf("%s: %d wrong elements, want all %d", algorithm, wrong, ranks*elements)
@@ -217,7 +218,7 @@ func TestKernelStopsWriting(t *testing.T) {
 }
 
 // A lostLink delivers no payload.
-type lostLink struct{ collectives.Link }
+type lostLink struct{ transport.Link }
 
 func (l lostLink) Recv(peer int, p []byte) error {
 	if len(p) >= minPayload {
@@ -229,7 +230,7 @@ func (l lostLink) Recv(peer int, p []byte) error {
 func TestLinkStopsWriting(t *testing.T) {
 	const elements = 300
 	l := new(openLaunch).open(t, allOverLinks(t), 2)
-	l.prepare(t, collectives.SendRecv, "direct", 4*elements)
+	l.prepare(t, schedule.SendRecv, "direct", 4*elements)
 	k := l.ranks()[0]
 	k.wire.Link = lostLink{k.wire.Link}
 	if wrong, _ := l.validate(t, 1); wrong != elements {
@@ -242,7 +243,7 @@ func TestLinkStopsWriting(t *testing.T) {
 func TestKnownTimeOfEachMode(t *testing.T) {
 	const delay, iterations = 2 * time.Millisecond, 3
 	l := new(openLaunch).open(t, allOverLinks(t), 2)
-	l.prepare(t, collectives.SendRecv, "direct", 1024)
+	l.prepare(t, schedule.SendRecv, "direct", 1024)
 	k, sent := l.ranks()[0], 0
 	k.tap(tappedLink{sending: func(payload bool) { // the barriers are delayed too
 		time.Sleep(delay)
@@ -293,7 +294,7 @@ func TestKnownTimeOfQueuedIterations(t *testing.T) {
 		{4, 1, 0, 4}, {4, 3, 0, 4}, {5, 1, 2, 2}, {5, 3, 2, 2}, {maxQueued + 2, 1, 0, maxQueued + 2},
 	} {
 		req.Iterations, req.Aggregate, req.GraphLaunches = c.iterations, c.aggregate, c.launches
-		r := l.prepare(t, collectives.AllGather, "direct", bytes)
+		r := l.prepare(t, schedule.AllGather, "direct", bytes)
 		if len(r.Seconds) != c.samples || !near(slices.Min(r.Seconds), known) || !near(slices.Max(r.Seconds), known) {
 			t.Errorf("%+v: %d samples from %g to %g s, want %g", c, len(r.Seconds), slices.Min(r.Seconds), slices.Max(r.Seconds), known)
 		}
@@ -303,7 +304,7 @@ func TestKnownTimeOfQueuedIterations(t *testing.T) {
 // A node's reply combines its ranks as -a says, and has the median and minimum of each.
 func TestRanksAreCombined(t *testing.T) {
 	l := new(openLaunch).open(t, testRequest(t), 3)
-	l.prepare(t, collectives.AllReduce, "ring", 1024)
+	l.prepare(t, schedule.AllReduce, "ring", 1024)
 	ranks := l.ranks()
 	for average, combine := range map[string]func(a, b, c float64) float64{
 		"":                  func(a, b, c float64) float64 { return max(a, b, c) },
@@ -438,7 +439,7 @@ func TestStagedShare(t *testing.T) {
 	for setting, want := range map[string]float64{"NCCL_NET_GDR_READ=1": 0, "NCCL_NET_GDR_READ=0": 1} {
 		req := gpuRequest(t, "NCCL_NET_GDR_LEVEL=SYS", "NCCL_BUFFSIZE=131072", setting)
 		l := (&openLaunch{rails: []string{"mlx5_0", "mlx5_1"}}).open(t, req, 1, 1)
-		if r := l.prepare(t, collectives.SendRecv, "direct", 64<<10); r.Link != record.LinkVerbs || r.Staged == nil || *r.Staged != want {
+		if r := l.prepare(t, schedule.SendRecv, "direct", 64<<10); r.Link != record.LinkVerbs || r.Staged == nil || *r.Staged != want {
 			t.Errorf("%s: over %s, staged %v; want %g", setting, r.Link, r.Staged, want)
 		}
 	}

@@ -12,8 +12,11 @@ import (
 	"unsafe"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
@@ -50,7 +53,7 @@ func (r *runner) openNCCL(b launch.NCCLBody) (any, error) {
 		return nil, fmt.Errorf("engine nccl: %w", err)
 	}
 	reply := launch.NCCLReply{Version: r.nccl.library.String(), IDs: make([][]byte, len(b.Groups)), Notes: r.nccl.notes}
-	if err := nccl.Offers(r.nccl.library.Version, r.minCompute(), 1, collectives.AllReduce, reduce.F8E4M3, reduce.Sum); err != nil {
+	if err := nccl.Offers(r.nccl.library.Version, r.minCompute(), 1, schedule.AllReduce, reduce.F8E4M3, reduce.Sum); err != nil {
 		reply.NoFP8 = err.Error()
 	}
 	for i, g := range b.Groups {
@@ -139,7 +142,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 	if err := r.nccl.log.markJoin(); err != nil {
 		return "", err
 	}
-	use := nccl.Use{Graphs: c.captured > 0, RingOnly: c.Op == collectives.SendRecv}
+	use := nccl.Use{Graphs: c.captured > 0, RingOnly: c.Op == schedule.SendRecv}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	return "", r.onActiveRanks(func(k *rank) error {
@@ -152,7 +155,7 @@ func (r *runner) joinNCCL(ctx context.Context, c *activeCase, b launch.CaseBody)
 		k.cost = k.newCostMeter()
 		endJoin := k.cost.beginJoin()
 		comm, err := nccl.Join(ctx, len(c.groups[k.group]), nccl.ID(id), k.me, use, func() error {
-			collectives.Spread(r.cpus, cpus...) // NCCL's threads inherit this affinity
+			host.Unpin(r.cpus, cpus...) // NCCL's threads inherit this affinity
 			return device.Current()
 		})
 		if err == nil {
@@ -211,7 +214,7 @@ func (c groupCase) ncclCall(b collectives.Buffers) nccl.Call {
 }
 
 // queueNCCL queues n collectives as one NCCL group: the first on b, the others on the next buffers.
-func (k *rank) queueNCCL(c *activeCase, abort *collectives.Abort, b collectives.Buffers, n int) error {
+func (k *rank) queueNCCL(c *activeCase, abort *transport.Abort, b collectives.Buffers, n int) error {
 	comm := k.comm.Load()
 	if comm == nil {
 		return k.ncclError(abort, nccl.ErrGone)
@@ -239,7 +242,7 @@ func (k *rank) queueNCCL(c *activeCase, abort *collectives.Abort, b collectives.
 
 // captureNCCL returns a CUDA graph of the NCCL calls that queue makes. NCCL cannot end a communicator while a graph
 // refers to it, so the caller closes the graph before it replies.
-func (k *rank) captureNCCL(abort *collectives.Abort, queue func() error) (collectives.Recording, error) {
+func (k *rank) captureNCCL(abort *transport.Abort, queue func() error) (collectives.Recording, error) {
 	if err := k.gpuCtx.Record(k.gpuCtx); err != nil {
 		return nil, k.ncclError(abort, fmt.Errorf("-G: %w", err))
 	}
@@ -259,7 +262,7 @@ func (k *rank) captureNCCL(abort *collectives.Abort, queue func() error) (collec
 
 // awaitNCCL polls until done reports true. The wait also ends if the communicator reports an error or the run is
 // aborted. The coordinator detects a hung rank by its missing reply.
-func (k *rank) awaitNCCL(abort *collectives.Abort, done func() (bool, error)) error {
+func (k *rank) awaitNCCL(abort *transport.Abort, done func() (bool, error)) error {
 	comm := k.comm.Load()
 	if comm == nil {
 		return k.ncclError(abort, nccl.ErrGone)
@@ -285,18 +288,18 @@ const faultCheckInterval = 4096
 
 // ncclError attributes an error to this rank. It marks the error as a consequence if another rank or the run ended
 // first.
-func (k *rank) ncclError(abort *collectives.Abort, err error) error {
+func (k *rank) ncclError(abort *transport.Abort, err error) error {
 	if err == nil {
 		return nil
 	}
 	var e *nccl.Error
 	switch {
 	case errors.Is(err, nccl.ErrGone):
-		err = fmt.Errorf("%w: %w", collectives.ErrAborted, err)
+		err = fmt.Errorf("%w: %w", transport.ErrAborted, err)
 	case errors.As(err, &e) && e.Consequence():
-		err = fmt.Errorf("%w: %w", collectives.ErrPeerClosed, err)
+		err = fmt.Errorf("%w: %w", transport.ErrPeerClosed, err)
 	}
-	err = &collectives.LinkError{Rank: k.global, Peer: -1, Link: record.LinkNCCL, Err: err}
+	err = &transport.LinkError{Rank: k.global, Peer: -1, Link: record.LinkNCCL, Err: err}
 	abort.Set(err)
 	return err
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/record"
 )
 
@@ -53,7 +53,7 @@ func expectCosts(t *testing.T, isExpected func(*record.MemoryUse) bool) {
 	t.Helper()
 	req := ncclRequest(t, "native", "nccl")
 	req.Sizes, req.InPlace, req.Scopes = []int64{64, 40_000}, []bool{false}, []string{record.GlobalScope}
-	req.Ops = []collectives.Op{collectives.AllReduce, collectives.SendRecv} // each has its own communicator
+	req.Ops = []schedule.Op{schedule.AllReduce, schedule.SendRecv} // each has its own communicator
 	for _, r := range measureAll(t, testSpec(nil, 2), req) {
 		if (r.Cost.StartupSeconds > 0) != r.OnNCCL() || r.OnNCCL() && !isExpected(r.Cost.Memory) {
 			t.Errorf("%s of %d B on %s: %+v in %g s", r.Op, r.Bytes, r.Engine, r.Cost.Memory, r.Cost.StartupSeconds)

@@ -15,6 +15,8 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/reports/hosttest"
@@ -43,7 +45,7 @@ func TestEveryCaseOnNCCL(t *testing.T) {
 	req := ncclRequest(t, "native", "nccl")
 	req.Sizes = []int64{64, 40_000}
 	if testing.Short() {
-		req.Ops, req.InPlace = []collectives.Op{collectives.AllReduce, collectives.AllToAll}, []bool{false}
+		req.Ops, req.InPlace = []schedule.Op{schedule.AllReduce, schedule.AllToAll}, []bool{false}
 	}
 	engines := map[string]int{}
 	for _, r := range measureAll(t, testSpec(nil, 2, 2), req) {
@@ -67,7 +69,7 @@ func TestEffectiveSettingsOfNCCL(t *testing.T) {
 	}
 	req := ncclRequest(t, "nccl")
 	req.Sizes, req.InPlace, req.Scopes = []int64{64, 40_000}, []bool{false}, []string{record.GlobalScope}
-	req.Ops = []collectives.Op{collectives.AllReduce, collectives.AllToAll}
+	req.Ops = []schedule.Op{schedule.AllReduce, schedule.AllToAll}
 	results := measureAll(t, testSpec(nil, 4), req)
 	if len(results) != 4 {
 		t.Fatalf("%d results, want 4", len(results))
@@ -204,7 +206,7 @@ func TestErrorsOfNCCLBlameTheirRank(t *testing.T) {
 		r := emptyNode(t, 1, 3, 1)
 		err := r.ranks[0].ncclError(r.abort, cause)
 		expectPrinted(t, cause.Error(), "[1 3 -1] nccl true "+want, blamedByAbort(r), r.fault(err).Link, errors.Is(err, cause),
-			errors.Is(err, collectives.ErrAborted), errors.Is(err, collectives.ErrPeerClosed))
+			errors.Is(err, transport.ErrAborted), errors.Is(err, transport.ErrPeerClosed))
 	}
 	r := emptyNode(t, 0, 1)
 	k := r.ranks[0]
@@ -233,7 +235,7 @@ func TestCasesThatNCCLRefuses(t *testing.T) {
 	} {
 		r := emptyNode(t, 1, 2, 0) // no rank calls the library
 		r.nccl.library.Version, r.gpus.own = c.version, []gpu.Info{{Major: 10}, {Major: c.major}, {Major: 10}}
-		active := &activeCase{Case: collectives.Case{Op: collectives.AllReduce, Dtype: c.dtype, Redop: reduce.Sum}, groups: [][]int{{0, 1}}}
+		active := &activeCase{Case: collectives.Case{Op: schedule.AllReduce, Dtype: c.dtype, Redop: reduce.Sum}, groups: [][]int{{0, 1}}}
 		for _, id := range []byte{1, 1, 2} {
 			refused, err := r.joinNCCL(t.Context(), active, launch.CaseBody{NCCL: [][]byte{{id}}, Register: c.register})
 			must(t, err)
@@ -282,7 +284,7 @@ func TestLifeOfACommunicator(t *testing.T) {
 	k, log := r.ranks[0], &r.nccl.log
 	placeInGroups(r, []int{0})
 	c := r.active
-	c.ctx, c.Case = t.Context(), collectives.Case{Op: collectives.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: 4}
+	c.ctx, c.Case = t.Context(), collectives.Case{Op: schedule.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: 4}
 	b := launch.CaseBody{NCCL: dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: c.groups}).(launch.NCCLReply).IDs}
 	_, err := r.joinNCCL(t.Context(), c, b)
 	must(t, err)
@@ -315,7 +317,7 @@ func TestLifeOfACommunicator(t *testing.T) {
 	t.Setenv("FAKENCCL_UNREGISTERED", "1")
 	expectPrinted(t, "a refusal releases all", "0 true <nil>", register())
 
-	ended, polls := &collectives.Abort{}, 0
+	ended, polls := &transport.Abort{}, 0
 	ended.Set(io.EOF)
 	poll := func(until int, err error) error {
 		polls = 0
@@ -366,13 +368,13 @@ func TestCommunicatorIsConfiguredForItsCase(t *testing.T) {
 	placeInGroups(r, []int{0})
 	for _, c := range []struct {
 		rule     string
-		op       collectives.Op
+		op       schedule.Op
 		captured int
 		want     []int // graphUsageMode, maxP2pPeers
 	}{
-		{"plain", collectives.AllToAll, 0, []int{0, undefined}},
-		{"in a graph", collectives.AllReduce, 1, []int{1, undefined}},
-		{"only to neighbors", collectives.SendRecv, 0, []int{0, 2}},
+		{"plain", schedule.AllToAll, 0, []int{0, undefined}},
+		{"in a graph", schedule.AllReduce, 1, []int{1, undefined}},
+		{"only to neighbors", schedule.SendRecv, 0, []int{0, 2}},
 	} {
 		r.active.Case, r.active.captured = collectives.Case{Op: c.op, Dtype: reduce.Float, Redop: reduce.Sum}, c.captured
 		ids := dispatchedReply(t, r, launch.KindNCCL, launch.NCCLBody{Groups: r.active.groups}).(launch.NCCLReply).IDs
@@ -393,12 +395,12 @@ func TestFailedCallSpoilsItsGroupAndGraph(t *testing.T) {
 		b := k.nextBuffers()
 		k.slots.count, k.next = 4, 0
 		t.Setenv("FAKENCCL_FAIL", "AllReduce:3")
-		err := k.queueNCCL(r.active, &collectives.Abort{}, b, 2)
+		err := k.queueNCCL(r.active, &transport.Abort{}, b, 2)
 		expectPrinted(t, "no further buffers are taken, and only joining counts", "true 0 1", err != nil, k.next, k.arrived.Load())
 		t.Setenv("FAKECUDA_FAIL", "cuGraphInstantiateWithFlags:1:2,cuGraphInstantiateWithFlags:2:2")
-		_, err = k.captureNCCL(&collectives.Abort{}, func() error { return io.EOF })
+		_, err = k.captureNCCL(&transport.Abort{}, func() error { return io.EOF })
 		expectWhole(t, "the call's error goes before the graph's", err, io.EOF)
-		_, err = k.captureNCCL(&collectives.Abort{}, func() error { return nil })
+		_, err = k.captureNCCL(&transport.Abort{}, func() error { return nil })
 		expectWhole(t, "only the graph fails", errors.Is(err, gpu.OutOfMemory), true)
 		return nil
 	}))

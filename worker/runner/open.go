@@ -12,6 +12,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/host"
+	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/reports/sliceutil"
@@ -32,7 +33,7 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 	}
 	locals := sliceutil.Map(r.ranks, func(k *rank) int { return k.global })
 	threads, per := r.env.SocketThreads, r.env.SocketsPerThread
-	cfg := collectives.TCPConfig{Source: addr, Threads: threads, Sockets: threads * per, Timeout: connectTimeout}
+	cfg := tcp.Config{Source: addr, Threads: threads, Sockets: threads * per, Timeout: connectTimeout}
 	if len(r.spec.Nodes[r.spec.Node].Rails) > 1 {
 		cfg.Via = r.sourceAddr
 	}
@@ -41,7 +42,7 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 		local, cfg.Source = netip.IPv4Unspecified(), netip.Addr{} // Go listens for both families
 	}
 	err = r.spec.Ports.Open(func(port uint16) (err error) {
-		r.listener, err = collectives.ListenTCP(netip.AddrPortFrom(local, port), [32]byte(b.Token), locals, cfg)
+		r.listener, err = tcp.Listen(netip.AddrPortFrom(local, port), [32]byte(b.Token), locals, cfg)
 		return err
 	})
 	if err != nil {
@@ -78,18 +79,18 @@ func (k *rank) dial(ctx context.Context, r *runner, peers []int, addrs []string)
 	if len(peers) == 0 && k.gpuLink != nil {
 		return nil // local staging needs no connection
 	}
-	var to []collectives.TCPPeer
+	var to []tcp.Peer
 	for _, p := range peers {
 		addr, err := r.addrOf(p, addrs)
 		if err != nil {
 			return fmt.Errorf("rank %d: data address of rank %d: %w", k.global, p, err)
 		}
-		to = append(to, collectives.TCPPeer{Rank: p, Addr: addr})
+		to = append(to, tcp.Peer{Rank: p, Addr: addr})
 	}
 	if k.link != nil {
 		return k.link.Connect(ctx, to)
 	}
-	if k.link, err = collectives.ConnectTCP(ctx, r.listener, k.global, to, r.abort); err != nil {
+	if k.link, err = tcp.Connect(ctx, r.listener, k.global, to, r.abort); err != nil {
 		return err
 	}
 	if k.gpuLink != nil {
@@ -127,7 +128,7 @@ func (r *runner) measureLimits(b launch.LimitsBody) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	loop, err := collectives.LoopbackStream(addr, d)
+	loop, err := tcp.MeasureLoopback(addr, d)
 	if err != nil {
 		return nil, fmt.Errorf("loopback stream: %w", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma/verbstest"
@@ -164,7 +164,7 @@ func TestStoredTimesAndErrorsOfACollective(t *testing.T) {
 	l := openUnequalNodes(t, req)
 	for range 2 { // the second result must not count the errors of the first
 		began, before := time.Now(), symbolErrorsOfB(t)
-		r := l.prepare(t, collectives.AllGather, "ring", 8192)
+		r := l.prepare(t, schedule.AllGather, "ring", 8192)
 		expectTimes(t, "all_gather", r.Seconds, delayOfA, 1, began)
 		expectSymbolErrors(t, r, before)
 	}
@@ -179,14 +179,14 @@ func TestStoredCountersOfNVLink(t *testing.T) {
 	req.Iterations = 6
 	l := openUnequalNodes(t, req)
 	const block, capacity = 64 << 10, 450.0
-	l.prepare(t, collectives.AllGather, "ring", 2*block) // it finds the GPUs
+	l.prepare(t, schedule.AllGather, "ring", 2*block) // it finds the GPUs
 	sent := func() uint64 { return uint64(gputest.Counter("libibverbs.so.1", "fake_bytes_up")) }
 	l.runners[0].gpuCounters = &gpuCounters{nvlinkGBps: map[string]float64{"GPU0": capacity},
 		read: func() (map[string]map[string]uint64, error) {
 			return map[string]map[string]uint64{"GPU0": {"nvlink_tx_bytes": 1e12 + sent(), "nvlink_replay": 1e6 + sent()>>10}}, nil
 		}}
 	began, before := time.Now(), sent()
-	r := l.prepare(t, collectives.AllGather, "ring", 2*block)
+	r := l.prepare(t, schedule.AllGather, "ring", 2*block)
 	timed := float64(block * len(r.Seconds))
 	least, most := timed/time.Since(began).Seconds()/1e9, block/delayOfA/1e9
 	if r.NVLink == nil || r.NVLink.GBps < least || r.NVLink.GBps > most || !near(*r.NVLink.Share, r.NVLink.GBps/capacity) {

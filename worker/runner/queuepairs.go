@@ -10,6 +10,8 @@ import (
 	"syscall"
 
 	"busbw/collectives"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/textfmt"
@@ -146,7 +148,7 @@ func (r *runner) reopenLinks(b launch.CaseBody) error {
 }
 
 // noPeers is the link of a rank whose steps all stay within its node. The executor only polls it.
-type noPeers struct{ collectives.Link }
+type noPeers struct{ transport.Link }
 
 func (noPeers) Poll() error { return nil }
 
@@ -338,15 +340,15 @@ func (r *runner) exchangeHellos(ctx context.Context, out map[int][]hello, addrs 
 
 // exchangeWith is one round of exchangeHellos. The first rank of each node represents it.
 func (r *runner) exchangeWith(ctx context.Context, nodes []int, out map[int][]hello, addrs []string) (in []hello, err error) {
-	var peers []collectives.TCPPeer
+	var peers []tcp.Peer
 	for _, n := range nodes {
 		addr, err := r.addrOf(r.firstOf(n), addrs)
 		if err != nil {
 			return nil, fmt.Errorf("data address of node %d: %w", n, err)
 		}
-		peers = append(peers, collectives.TCPPeer{Rank: r.firstOf(n), Addr: addr})
+		peers = append(peers, tcp.Peer{Rank: r.firstOf(n), Addr: addr})
 	}
-	link, err := collectives.ConnectTCP(ctx, r.listener, r.first, peers, r.abort)
+	link, err := tcp.Connect(ctx, r.listener, r.first, peers, r.abort)
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/skiptest"
@@ -22,15 +24,15 @@ import (
 )
 
 // meshCase returns a case with these groups, as every node parses it.
-func meshCase(t *testing.T, r *runner, op collectives.Op, algo string, groups [][]int) *activeCase {
+func meshCase(t *testing.T, r *runner, op schedule.Op, algo string, groups [][]int) *activeCase {
 	t.Helper()
-	p := collectives.Params{Ranks: len(groups[0]), Pieces: 1, Channels: 1}
+	p := schedule.Params{Ranks: len(groups[0]), Pieces: 1, Channels: 1}
 	for _, g := range groups[0] {
 		p.Nodes = append(p.Nodes, launch.NodeOf(r.spec.Nodes, g))
 	}
 	c := &activeCase{groups: groups}
 	var err error
-	if c.Schedule, err = collectives.New(op, algo, p); err != nil {
+	if c.Schedule, err = schedule.New(op, algo, p); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -57,9 +59,9 @@ func TestBuffersDoNotDependOnEarlierCases(t *testing.T) {
 		r, m := &runner{spec: spec, gpus: gpuState{islands: islands}}, &mesh{}
 		var got []receiveBuffers
 		for _, c := range []*activeCase{
-			meshCase(t, r, collectives.AllReduce, "ring", all),
-			meshCase(t, r, collectives.AllToAll, "direct", all),
-			meshCase(t, r, collectives.AllReduce, "ring", all),
+			meshCase(t, r, schedule.AllReduce, "ring", all),
+			meshCase(t, r, schedule.AllToAll, "direct", all),
+			meshCase(t, r, schedule.AllReduce, "ring", all),
 		} {
 			reopens(m, r, c)
 			got = append(got, r.buffersFor(len(m.peers[0])))
@@ -80,10 +82,10 @@ func TestMeshGrows(t *testing.T) {
 		spec.Node = n
 		r := &runner{spec: spec, first: 2 * n}
 		m := &mesh{}
-		if reopens(m, r, meshCase(t, r, collectives.AllReduce, "ring", [][]int{{0, 1}})) || len(m.peers) != 0 {
+		if reopens(m, r, meshCase(t, r, schedule.AllReduce, "ring", [][]int{{0, 1}})) || len(m.peers) != 0 {
 			t.Errorf("a group inside a node opened %v", m.peers)
 		}
-		ring := meshCase(t, r, collectives.AllReduce, "ring", all)
+		ring := meshCase(t, r, schedule.AllReduce, "ring", all)
 		if !reopens(m, r, ring) || reopens(m, r, ring) {
 			t.Error("the first ring opens connections, the second none")
 		}
@@ -94,7 +96,7 @@ func TestMeshGrows(t *testing.T) {
 			peers[k] = slices.Clone(p)
 		}
 		few := len(m.peers[2*n+1])
-		if !reopens(m, r, meshCase(t, r, collectives.AllToAll, "direct", all)) || len(m.peers[2*n+1]) != 6 || few >= 6 {
+		if !reopens(m, r, meshCase(t, r, schedule.AllToAll, "direct", all)) || len(m.peers[2*n+1]) != 6 || few >= 6 {
 			t.Errorf("rank %d has %d peers after a ring and %v after alltoall", 2*n+1, few, m.peers[2*n+1])
 		}
 	}
@@ -119,9 +121,9 @@ func TestHellosGoFromNodeToNode(t *testing.T) {
 	for n := range runners {
 		p := spec
 		p.Node = n
-		r := &runner{spec: p, first: per * n, abort: &collectives.Abort{}}
-		l, err := collectives.ListenTCP(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{1}, []int{per * n, per*n + 1},
-			collectives.TCPConfig{Timeout: time.Minute})
+		r := &runner{spec: p, first: per * n, abort: &transport.Abort{}}
+		l, err := tcp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{1}, []int{per * n, per*n + 1},
+			tcp.Config{Timeout: time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -166,11 +168,11 @@ func TestPeersThatNeedQueuePairs(t *testing.T) {
 	} {
 		r, m := emptyNode(t, 1, 1, 2, 1), &mesh{peers: c.have}
 		r.gpus.islands, r.env.SHMDisable = c.islands, c.noSHM
-		expectWhole(t, c.rule, m.planLinks(r, meshCase(t, r, collectives.AllToAll, "direct", [][]int{{0, 1, 2, 3}})), c.replace)
+		expectWhole(t, c.rule, m.planLinks(r, meshCase(t, r, schedule.AllToAll, "direct", [][]int{{0, 1, 2, 3}})), c.replace)
 		expectWhole(t, c.rule, m.wanted, c.want)
 	}
 	r, m := emptyNode(t, 1, 2, 3, 1), &mesh{}
-	m.planLinks(r, meshCase(t, r, collectives.AllToAll, "direct", [][]int{{0, 1}, {2, 3}, {4, 5}}))
+	m.planLinks(r, meshCase(t, r, schedule.AllToAll, "direct", [][]int{{0, 1}, {2, 3}, {4, 5}}))
 	expectWhole(t, "only the last group leaves the node", m.wanted, peers{4: {5}})
 }
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -227,7 +227,7 @@ func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []s
 		if i := k.global - r.first; len(gpus) > 0 {
 			at[i] = gpus[i%len(gpus)]
 		} else {
-			at[i] = rdma.PlaceOf(r.root, collectives.Pinned()) // the CPU that the rank's thread is pinned to
+			at[i] = rdma.PlaceOf(r.root, host.PinnedCPU()) // the CPU that the rank's thread is pinned to
 		}
 		return nil
 	})

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -197,8 +197,8 @@ func TestPortsAssignedToRanks(t *testing.T) {
 func TestRankWithoutAGPUTakesAPortOfItsSocket(t *testing.T) {
 	r := emptyNode(t, 0, 1)
 	must(t, r.onRanks(r.ranks, func(*rank) error {
-		collectives.Pin(r.cpus, 0)
-		cpu := collectives.Pinned()
+		host.Pin(r.cpus, 0)
+		cpu := host.PinnedCPU()
 		r.root = fstest.MapFS{"sys/devices/system/node/node1/cpulist": {Data: fmt.Append(nil, cpu)},
 			fmt.Sprintf("sys/devices/system/cpu/cpu%d/node1", cpu): {Mode: fs.ModeDir}}
 		return nil

@@ -14,6 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
@@ -30,8 +33,8 @@ type rank struct {
 	place  topo.Place // CPUs for its thread
 	work   chan func()
 
-	link   *collectives.TCPLink // nil until a peer is in another process
-	wire   *collectives.Wire    // over link or queue pairs
+	link   *tcp.Link         // nil until a peer is in another process
+	wire   *collectives.Wire // over link or queue pairs
 	queues rdmaState
 	end    *streamEnd                // nil unless it has a peer in pair tests
 	gpuCtx *gpu.RankContext          // nil until a case uses GPU memory
@@ -73,7 +76,7 @@ func newRank(global int, at topo.Place, cpus unix.CPUSet, oversubscribed bool) *
 	k := &rank{global: global, place: at, work: make(chan func())}
 	go func() {
 		runtime.LockOSThread() // never unlocked, so the thread exits with the goroutine
-		collectives.Pin(cpus, at.Turn, at.CPUs...)
+		host.Pin(cpus, at.Turn, at.CPUs...)
 		if oversubscribed {
 			requestShortSlices()
 		}
@@ -133,7 +136,7 @@ func (k *rank) nextBuffers() collectives.Buffers {
 
 // runIteration runs n collectives on the case's engine, and waits for them once. The first uses b, the others the
 // next buffers.
-func (k *rank) runIteration(c *activeCase, abort *collectives.Abort, b collectives.Buffers, n int) error {
+func (k *rank) runIteration(c *activeCase, abort *transport.Abort, b collectives.Buffers, n int) error {
 	if n == 1 && !c.nccl {
 		return k.exec.Run(k.program, b)
 	}
@@ -144,7 +147,7 @@ func (k *rank) runIteration(c *activeCase, abort *collectives.Abort, b collectiv
 }
 
 // queueIteration is runIteration without the wait for the GPU.
-func (k *rank) queueIteration(c *activeCase, abort *collectives.Abort, b collectives.Buffers, n int) error {
+func (k *rank) queueIteration(c *activeCase, abort *transport.Abort, b collectives.Buffers, n int) error {
 	if c.nccl {
 		return k.queueNCCL(c, abort, b, n)
 	}
@@ -156,7 +159,7 @@ func (k *rank) queueIteration(c *activeCase, abort *collectives.Abort, b collect
 }
 
 // wait returns when all queued collectives are complete.
-func (k *rank) wait(c *activeCase, abort *collectives.Abort) error {
+func (k *rank) wait(c *activeCase, abort *transport.Abort) error {
 	if !c.nccl {
 		return k.exec.Wait()
 	}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/worker/topo"
@@ -118,14 +119,14 @@ func TestTraceHasTheEventsOfActiveRanks(t *testing.T) {
 }
 
 func TestThreadOfARank(t *testing.T) {
-	cpus, last := collectives.Allowed(), 1023
+	cpus, last := host.AllowedCPUs(), 1023
 	for !cpus.IsSet(last) {
 		last--
 	}
 	for _, oversubscribed := range []bool{false, true} {
 		k := newRank(0, topo.Place{CPUs: []int{last}}, cpus, oversubscribed)
 		must(t, unopenedNode(t, 1, 0).onRanks([]*rank{k}, func(*rank) error {
-			expectKnown(t, "CPU", collectives.Pinned(), last)
+			expectKnown(t, "CPU", host.PinnedCPU(), last)
 			a, err := unix.SchedGetAttr(0, 0)
 			if err == nil && a.Policy == unix.SCHED_NORMAL && a.Runtime != 0 { // Linux before 6.12 has no slices
 				expectKnown(t, "slices of 100 µs", a.Runtime == 100_000, oversubscribed)

@@ -11,7 +11,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/collectives/transport"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
@@ -38,7 +38,7 @@ func (*knownBarriers) ClockOffset(func() float64) (float64, bool, error) { retur
 
 // A child on NCCL gets the barriers, the start time and the clock of its rank in the runner.
 func TestBarriersReachAChild(t *testing.T) {
-	child := &sharedBarrier{barrierPage: &barrierPage{}, abort: &collectives.Abort{}}
+	child := &sharedBarrier{barrierPage: &barrierPage{}, abort: &transport.Abort{}}
 	others, served := &knownBarriers{start: machineClock() - time.Second}, make(chan error)
 	go func() { served <- child.serve(others) }()
 	start, late, err := child.StartTogether(3)
@@ -114,7 +114,7 @@ func TestGraphsAreReported(t *testing.T) {
 	l := new(openLaunch).open(t, gpuRequest(t), 2)
 	isReplayed := func(noGraph bool) bool {
 		l.req.NoGraph = noGraph
-		l.prepare(t, collectives.AllReduce, "direct", 1024)
+		l.prepare(t, schedule.AllReduce, "direct", 1024)
 		return command[launch.PathsReply](t, l, launch.KindPaths, nil)[0].Graph
 	}
 	expectValues(t, "false true", isReplayed(true), isReplayed(false))

@@ -19,7 +19,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/collectives/ncclenv"
+	"busbw/collectives/transport"
+	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -49,13 +52,13 @@ type runner struct {
 	env          ncclenv.Config // parsed from the spec's settings
 	envErr       error          // an invalid NCCL_IB_* value; reported only when RDMA is needed
 	first        int            // global index of the first local rank
-	abort        *collectives.Abort
+	abort        *transport.Abort
 	hub          *collectives.Hub
 	ranks        []*rank
-	cpus         unix.CPUSet              // the process's affinity; rank threads use subsets
-	listener     *collectives.TCPListener // nil until open
-	addrs        []string                 // data addresses, per node
-	machines     []string                 // machine IDs, per node
+	cpus         unix.CPUSet   // the process's affinity; rank threads use subsets
+	listener     *tcp.Listener // nil until open
+	addrs        []string      // data addresses, per node
+	machines     []string      // machine IDs, per node
 	active       *activeCase
 	streaming    []*rank       // the ranks whose threads run a stream
 	mesh         *mesh         // nil if the ranks have no RDMA device
@@ -108,7 +111,7 @@ func Run(version string, in io.Reader, out io.Writer) error {
 func serve(version string, hostClock func() time.Duration, in io.Reader, out io.Writer) error {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(make([]byte, 64<<10), maxLine)
-	r := &runner{version: version, hostClock: hostClock, abort: &collectives.Abort{}, root: os.DirFS("/"), out: json.NewEncoder(out),
+	r := &runner{version: version, hostClock: hostClock, abort: &transport.Abort{}, root: os.DirFS("/"), out: json.NewEncoder(out),
 		net: netCounters{read: rdma.InterfaceCounters, retransmits: totalRetransmits}}
 	if !lines.Scan() {
 		return fmt.Errorf("runner: no spec: %w", errors.Join(lines.Err(), io.ErrUnexpectedEOF))
@@ -188,7 +191,7 @@ func (r *runner) start() error {
 		ranks := launch.Ranks(here)
 		r.hub.Beside = ranks > runtime.NumCPU()
 	}
-	r.cpus = collectives.Allowed()
+	r.cpus = host.AllowedCPUs()
 	for i, at := range topo.Places(r.root, r.first, local) {
 		k := newRank(r.first+i, at, r.cpus, r.hub.Beside)
 		k.hostClock = r.hostClock

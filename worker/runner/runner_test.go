@@ -26,6 +26,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -160,7 +162,7 @@ func testRequest(t *testing.T, env ...string) *bench.Request {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &bench.Request{Ops: collectives.Ops(), Algorithms: bench.Algorithms(), Scopes: launch.Scopes(), Sizes: []int64{4, 4096, 100_000},
+	return &bench.Request{Ops: schedule.Ops(), Algorithms: bench.Algorithms(), Scopes: launch.Scopes(), Sizes: []int64{4, 4096, 100_000},
 		Dtype: reduce.Float, Redop: reduce.Sum, InPlace: []bool{false, true}, Iterations: 2, Time: time.Millisecond,
 		Warmup: 1, Aggregate: 1,
 		Checks: 2, Mode: launch.Barrier, Settings: settings,
@@ -251,7 +253,7 @@ func TestThreeNodes(t *testing.T) {
 
 func TestSharedMemoryDisabled(t *testing.T) {
 	req := testRequest(t, "NCCL_SHM_DISABLE=1", "NCCL_SOCKET_NTHREADS=2", "NCCL_NSOCKS_PERTHREAD=2", "NCCL_MIN_CTAS=2")
-	req.Ops, req.Algorithms = []collectives.Op{collectives.AllReduce, collectives.Broadcast}, []string{"ring", "tree"}
+	req.Ops, req.Algorithms = []schedule.Op{schedule.AllReduce, schedule.Broadcast}, []string{"ring", "tree"}
 	for _, r := range measureSample(t, testSpec(nil, 2, 2), req, 8) {
 		if r.Link != "tcp" {
 			t.Errorf("%s over %q with NCCL_SHM_DISABLE=1", r.Scope, r.Link)
@@ -263,7 +265,7 @@ func TestModes(t *testing.T) {
 	for _, mode := range []string{launch.Barrier, launch.BarrierTimed, launch.Pipelined} {
 		req := testRequest(t)
 		req.Mode, req.Aggregate, req.Warmup, req.Rotate = mode, 3, -1, mode == launch.Barrier || !testing.Short()
-		req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce}, []string{"auto"}, []int64{64}
+		req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce}, []string{"auto"}, []int64{64}
 		for _, r := range measureAll(t, testSpec(nil, 2, 1), withScopes(req, "global")) {
 			if r.Mode != mode || r.Aggregate != 3 || r.Warmup < 2 {
 				t.Errorf("mode %s, aggregate %d, warm-up %d", r.Mode, r.Aggregate, r.Warmup)
@@ -289,7 +291,7 @@ func TestOneRankAlone(t *testing.T) {
 
 func TestTooLargeIsRefused(t *testing.T) {
 	req := withScopes(testRequest(t), "intra")
-	req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce}, []string{"direct"}, []int64{1 << 50}
+	req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce}, []string{"direct"}, []int64{1 << 50}
 	spec := testSpec(nil, 2)
 	spec.Settings = req.Settings
 	cases, _, err := req.Cases(spec.Nodes)
@@ -385,7 +387,7 @@ func TestBlocks(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, k := range []int{1, 2, 5} {
-		c, err := req.BlockCase(spec.Nodes, k, collectives.AllReduce, 100_000)
+		c, err := req.BlockCase(spec.Nodes, k, schedule.AllReduce, 100_000)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -394,14 +396,14 @@ func TestBlocks(t *testing.T) {
 			t.Errorf("blocks of %d: wrong %v, %d groups of %d, %v", k, deref(r.Wrong), r.Groups, r.Ranks, err)
 		}
 	}
-	if _, err := req.BlockCase(spec.Nodes, 6, collectives.AllReduce, 100_000); err == nil {
+	if _, err := req.BlockCase(spec.Nodes, 6, schedule.AllReduce, 100_000); err == nil {
 		t.Error("blocks of 6 among 5 nodes: no error")
 	}
 }
 
 // unopenedNode returns the runner of node 1. Its ranks are plain goroutines, so it also works under synctest.
 func unopenedNode(t *testing.T, nodes ...int) *runner {
-	r := &runner{spec: testSpec(nil, nodes...), first: nodes[0], abort: &collectives.Abort{}, root: fstest.MapFS{}}
+	r := &runner{spec: testSpec(nil, nodes...), first: nodes[0], abort: &transport.Abort{}, root: fstest.MapFS{}}
 	r.spec.Node = 1
 	for i := range nodes[1] {
 		k := &rank{global: r.first + i, work: make(chan func()), program: new(collectives.Program)}
@@ -419,7 +421,7 @@ func unopenedNode(t *testing.T, nodes ...int) *runner {
 // secondNode opens node 1 of two, on a machine without files. Node 0 never starts: it only makes the first rank 2.
 func secondNode(t *testing.T, ranks int, withGPUs bool) *runner {
 	t.Helper()
-	r := &runner{spec: testSpec(testRequest(t).Settings, 2, ranks), abort: &collectives.Abort{}, root: fstest.MapFS{},
+	r := &runner{spec: testSpec(testRequest(t).Settings, 2, ranks), abort: &transport.Abort{}, root: fstest.MapFS{},
 		out: json.NewEncoder(io.Discard), addrs: make([]string, 2), machines: []string{"a", "b"}}
 	r.spec.Node, r.spec.Nodes[0].Addr = 1, ""
 	must(t, r.start())
@@ -443,7 +445,7 @@ func replyTo[Reply any](t *testing.T, r *runner, kind string, body any) (reply R
 func TestStartCreatesTheRanksOfItsNode(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
-	r := &runner{spec: testSpec(map[string]string{"NCCL_SHM_DISABLE": "1"}, 2, 5, 3, 1), abort: &collectives.Abort{}, root: fstest.MapFS{}}
+	r := &runner{spec: testSpec(map[string]string{"NCCL_SHM_DISABLE": "1"}, 2, 5, 3, 1), abort: &transport.Abort{}, root: fstest.MapFS{}}
 	r.spec.Node = 2
 	must(t, r.start())
 	var ranks []int
@@ -480,7 +482,7 @@ func TestStartCountsRanksThatCompeteForCPUs(t *testing.T) {
 		"on another machine":  {[]launch.Node{{Ranks: 1}, {Ranks: cpus, Addr: "other"}}, false},
 		"all in this process": {[]launch.Node{{Ranks: cpus + 1}}, false},
 	} {
-		r := &runner{spec: launch.Spec{Nodes: c.nodes}, abort: &collectives.Abort{}, root: fstest.MapFS{}, machines: []string{"a", "b"}}
+		r := &runner{spec: launch.Spec{Nodes: c.nodes}, abort: &transport.Abort{}, root: fstest.MapFS{}, machines: []string{"a", "b"}}
 		must(t, r.start())
 		expectKnown(t, name, r.hub.Beside, c.want)
 		expectKnown(t, name+": enough CPUs", r.hasEnoughCPUs(2*cpus), !c.want)
@@ -581,7 +583,7 @@ func TestStopEndsWhatCommandsHaveStarted(t *testing.T) {
 			f()
 		}
 	}()
-	r := &runner{abort: &collectives.Abort{}, ranks: []*rank{k}, burn: &gpuBurn{stop: make(chan struct{})}}
+	r := &runner{abort: &transport.Abort{}, ranks: []*rank{k}, burn: &gpuBurn{stop: make(chan struct{})}}
 	r.stop()
 	expectKnown(t, "stream, load, graphs and queues have ended",
 		[]bool{k.end == nil, isClosed(r.burn.stop), !k.recorded, k.queues.peers == nil}, []bool{true, true, true, true})

@@ -10,7 +10,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/collectives"
+	"busbw/collectives/host"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 )
 
@@ -33,7 +34,7 @@ func TestSysmonIsDemoted(t *testing.T) {
 		}
 		return a.Policy
 	}
-	r, given := &runner{spec: testSpec(nil, 2), abort: &collectives.Abort{}, root: os.DirFS(t.TempDir())}, policy(0)
+	r, given := &runner{spec: testSpec(nil, 2), abort: &transport.Abort{}, root: os.DirFS(t.TempDir())}, policy(0)
 	if err := r.start(); err != nil {
 		t.Fatal(err)
 	}
@@ -71,14 +72,14 @@ func TestSysmonIsDemoted(t *testing.T) {
 }
 
 func TestPinnedCPU(t *testing.T) {
-	cpus, last := collectives.Allowed(), 1023
+	cpus, last := host.AllowedCPUs(), 1023
 	for !cpus.IsSet(last) {
 		last--
 	}
 	runOnCPUs(fmt.Sprint(last), func() {
-		pinned := collectives.Pinned()
-		if collectives.Spread(cpus); pinned != last || cpus.Count() > 1 && collectives.Pinned() != -1 {
-			t.Errorf("CPU %d while pinned to %d, and %d on any of %d", pinned, last, collectives.Pinned(), cpus.Count())
+		pinned := host.PinnedCPU()
+		if host.Unpin(cpus); pinned != last || cpus.Count() > 1 && host.PinnedCPU() != -1 {
+			t.Errorf("CPU %d while pinned to %d, and %d on any of %d", pinned, last, host.PinnedCPU(), cpus.Count())
 		}
 	})
 }
@@ -99,11 +100,11 @@ func TestOnlyThreadsOfAPolicyAreRescheduled(t *testing.T) {
 }
 
 func TestThreadRunsOnTheListedCPU(t *testing.T) {
-	cpus, last, got := collectives.Allowed(), 1023, -1
+	cpus, last, got := host.AllowedCPUs(), 1023, -1
 	for !cpus.IsSet(last) {
 		last--
 	}
-	runOnCPUs(fmt.Sprint(last), func() { got = collectives.Pinned() })
+	runOnCPUs(fmt.Sprint(last), func() { got = host.PinnedCPU() })
 	expectKnown(t, "CPU", got, last)
 }
 

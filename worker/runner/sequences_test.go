@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
@@ -104,8 +104,8 @@ func startSequence(t *testing.T, seed int) *sequence {
 func (s *sequence) next() bench.Case {
 	r, random := s.req, s.random
 	for {
-		op := pick(random, collectives.Ops()...)
-		r.Ops, r.Algorithms = []collectives.Op{op}, []string{pick(random, append(collectives.Algorithms(op), record.AutoAlgorithm)...)}
+		op := pick(random, schedule.Ops()...)
+		r.Ops, r.Algorithms = []schedule.Op{op}, []string{pick(random, append(schedule.Algorithms(op), record.AutoAlgorithm)...)}
 		r.Scopes, r.InPlace = []string{pick(random, launch.Scopes()...)}, []bool{pick(random, false, true)}
 		r.Sizes = []int64{64 + random.Int64N(1<<pick(random, 4, 12, 16, 19))}
 		r.Dtype, r.Root, r.Unalign = pick(random, reduce.Float, reduce.Half, reduce.Int64), random.IntN(2), pick(random, 0, 0, 1)
@@ -120,12 +120,12 @@ func (s *sequence) next() bench.Case {
 }
 
 // fits reports whether an algorithm runs on all ranks. Some need equal nodes.
-func (s *sequence) fits(op collectives.Op, algorithm string) bool {
-	p := collectives.Params{Pieces: 1, Channels: 1}
+func (s *sequence) fits(op schedule.Op, algorithm string) bool {
+	p := schedule.Params{Pieces: 1, Channels: 1}
 	for i, n := range s.bench.Nodes {
 		p.Ranks, p.Nodes = p.Ranks+n.Ranks, append(p.Nodes, slices.Repeat([]int{i}, n.Ranks)...)
 	}
-	_, err := collectives.New(op, algorithm, p)
+	_, err := schedule.New(op, algorithm, p)
 	return err == nil || algorithm == record.AutoAlgorithm
 }
 
@@ -195,7 +195,7 @@ func TestEndAfterDriverError(t *testing.T) {
 				return
 			}
 			req, spec := withScopes(gpuRequest(t), "intra"), testSpec(nil, 3)
-			req.Ops, req.Algorithms, req.Sizes = []collectives.Op{collectives.AllReduce}, []string{"ring"}, []int64{60_000}
+			req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce}, []string{"ring"}, []int64{60_000}
 			req.NoGraph = true
 			cases, _, err := req.Cases(spec.Nodes)
 			s := &bench.Bench{Run: "test", Nodes: spec.Nodes, Source: "busbw test", Token: make([]byte, 32)}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"busbw/collectives"
+	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/launch"
 )
 
@@ -16,14 +17,14 @@ func TestClocksAreComparedOnlyBetweenMachines(t *testing.T) {
 		r, apart := secondNode(t, 1, false), machine != "b"
 		stuck := time.AfterFunc(time.Minute, func() { r.abort.Set(errors.New("only one rank compares clocks")) })
 		defer stuck.Stop()
-		listener, err := collectives.ListenTCP(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{}, []int{0}, collectives.TCPConfig{})
+		listener, err := tcp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), [32]byte{}, []int{0}, tcp.Config{})
 		must(t, err)
 		defer listener.Close()
-		var link *collectives.TCPLink
+		var link *tcp.Link
 		done := make(chan error, 1)
 		go func() {
 			var err error
-			link, err = collectives.ConnectTCP(t.Context(), listener, 0, []collectives.TCPPeer{{Rank: 2, Addr: r.listener.Addr()}}, r.abort)
+			link, err = tcp.Connect(t.Context(), listener, 0, []tcp.Peer{{Rank: 2, Addr: r.listener.Addr()}}, r.abort)
 			done <- err
 		}()
 		b := groupsBody(r, []int{0, 2})

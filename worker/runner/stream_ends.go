@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/worker/gpu"
@@ -20,7 +20,7 @@ type streamEnd struct {
 	latency *rdma.Pair // always in host memory, because the CPU polls it
 	stream  *rdma.Pair // nil if it has failed
 	// abort ends a stream in GPU memory without ending the launch, so that the pair can be measured in host memory.
-	abort          *collectives.Abort
+	abort          *transport.Abort
 	gpu            *gpuBuffer // nil: host memory
 	source, target []byte     // the first queue pair's message, in host or GPU memory
 	run            *streamRun // the current bandwidth test, or nil
@@ -143,7 +143,7 @@ func (k *rank) openStream(r *runner, port *rdma.Device, inGPU bool, qps int) (er
 	if e.gpu, err = k.allocRegistered(r, port, size); err != nil {
 		return err
 	}
-	e.abort = &collectives.Abort{}
+	e.abort = &transport.Abort{}
 	cfg.Memory, cfg.Abort = e.gpu.region, e.abort
 	if e.stream, err = rdma.NewPair(port, cfg); err != nil {
 		return err

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/stats"
@@ -258,7 +258,7 @@ func (r *runner) checkStreams(ctx context.Context, b launch.StreamCheckBody) (an
 			return nil, r.abort.Err()
 		}
 		switch {
-		case failed && (run.err == nil || errors.Is(run.err, collectives.ErrAborted)): // not this end's fault
+		case failed && (run.err == nil || errors.Is(run.err, transport.ErrAborted)): // not this end's fault
 		case run.err != nil:
 			reply.Ends[local] = launch.StreamOutcome{Error: causeOf(run.err), Unanswered: rdma.IsUnanswered(run.err)}
 		case b.Validate && (!run.client || run.test.Bidirectional):

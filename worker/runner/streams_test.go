@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
@@ -153,7 +153,7 @@ func streamingNode(t *testing.T, runs ...*streamRun) *runner {
 	for i, run := range runs {
 		if run != nil {
 			run.warm, run.timed, run.done = make(chan struct{}), make(chan struct{}), make(chan struct{})
-			r.ranks[i].end = &streamEnd{run: run, peer: 7, abort: &collectives.Abort{}}
+			r.ranks[i].end = &streamEnd{run: run, peer: 7, abort: &transport.Abort{}}
 			r.streaming = append(r.streaming, r.ranks[i])
 		}
 	}
@@ -193,7 +193,7 @@ func TestWhichEndOfAStreamIsBlamed(t *testing.T) {
 		"unless both send":                        {client: true, both: true, want: launch.StreamOutcome{Wrong: 3}},
 		"without validation":                      {unvalidated: true},
 		"the peer failed":                         {peerFailed: true},
-		"the peer failed, which aborted this end": {peerFailed: true, err: collectives.ErrAborted},
+		"the peer failed, which aborted this end": {peerFailed: true, err: transport.ErrAborted},
 		"both failed":                             {peerFailed: true, err: io.EOF, want: launch.StreamOutcome{Error: "EOF"}},
 		"no answer": {err: rdma.ErrDead,
 			want: launch.StreamOutcome{Error: rdma.ErrDead.Error(), Unanswered: true}},

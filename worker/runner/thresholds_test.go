@@ -7,6 +7,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
@@ -108,7 +109,7 @@ func TestSlotsOfARotation(t *testing.T) {
 		{4, true, false, 0, 4096, 8192}, {1 << 30, true, false, 0, 2, 2 << 30},
 	} {
 		active := &activeCase{groups: [][]int{{0, 1, 2, 3}}, graphSets: c.graphs}
-		active.Op, active.Dtype, active.Count, active.InPlace = collectives.AllReduce, reduce.Float, c.bytes/4, c.inPlace
+		active.Op, active.Dtype, active.Count, active.InPlace = schedule.AllReduce, reduce.Float, c.bytes/4, c.inPlace
 		r := &runner{spec: testSpec(nil, 4)}
 		for me := range 4 {
 			r.ranks = append(r.ranks, &rank{me: me, program: new(collectives.Program)})

@@ -4,7 +4,8 @@ import (
 	"time"
 	_ "unsafe" // for go:linkname
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 )
 
@@ -27,7 +28,7 @@ func timedFrom(start, now, late time.Duration) time.Duration {
 }
 
 // run times a batch on the rank's thread. It allocates only before timing.
-func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) error {
+func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) error {
 	k.seconds, k.starts = make([]float64, b.Samples()), nil
 	k.waits = nil
 	if c.timesWaits() {
@@ -55,7 +56,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *collectives.Abort) 
 		}
 	}
 	first := -1
-	if c.Op == collectives.Broadcast || c.Op == collectives.Scatter {
+	if c.Op == schedule.Broadcast || c.Op == schedule.Scatter {
 		first = c.Root // the others wait for the root's data
 	}
 	n := c.collectivesPerSample(b)

@@ -1,7 +1,7 @@
 package runner
 
 import (
-	"busbw/collectives"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 )
 
@@ -11,7 +11,7 @@ const stampInterval = maxQueued / 2
 
 // timeEnds times a batch on NCCL as nccl-tests does (src/common.cu, BenchTime): by the host's clock, from the barrier
 // before the first call until the stream is idle.
-func (k *rank) timeEnds(c *activeCase, b launch.BatchBody, abort *collectives.Abort) error {
+func (k *rank) timeEnds(c *activeCase, b launch.BatchBody, abort *transport.Abort) error {
 	if err := k.gpuCtx.ReserveStamps(2); err != nil {
 		return k.gpuError(abort, err)
 	}
@@ -43,7 +43,7 @@ func (k *rank) timeEnds(c *activeCase, b launch.BatchBody, abort *collectives.Ab
 
 // boundQueue is called before iteration i of total, and keeps the rank at most maxQueued iterations ahead of its GPU.
 // With a full queue it would block inside NCCL, where it notices neither an error nor the end of the run.
-func (k *rank) boundQueue(c *activeCase, abort *collectives.Abort, i, total int) error {
+func (k *rank) boundQueue(c *activeCase, abort *transport.Abort, i, total int) error {
 	if i == 0 || i%stampInterval != 0 {
 		return nil
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
@@ -106,7 +106,7 @@ func TestOneSampleOfAnyBatch(t *testing.T) {
 		{0, 1, 62}, // a collective alone takes 16 µs
 	} {
 		req := likeNCCLTests(t)
-		req.Ops, req.Sizes, req.InPlace = []collectives.Op{collectives.AllReduce}, []int64{8}, []bool{false}
+		req.Ops, req.Sizes, req.InPlace = []schedule.Op{schedule.AllReduce}, []int64{8}, []bool{false}
 		req.Iterations, req.Aggregate, req.Time, req.CPUTime = c.iterations, c.aggregate, time.Millisecond, true
 		r := measureOnModelledClock(t, req, 1)[0]
 		_, want := ncclTestsRow(r.Op, 8, 1, c.batch*c.aggregate)

@@ -3,7 +3,6 @@ package runner
 import (
 	"errors"
 
-	"busbw/collectives"
 	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 )
@@ -14,7 +13,7 @@ const maxQueued = 1024
 
 // runQueued queues all iterations of a batch and waits once, as nccl-tests does with -z 0. Unless only the ends are
 // timed, events between the iterations give their times.
-func (k *rank) runQueued(c *activeCase, b launch.BatchBody, abort *collectives.Abort) (err error) {
+func (k *rank) runQueued(c *activeCase, b launch.BatchBody, abort *transport.Abort) (err error) {
 	if b.EndsOnly {
 		return k.timeEnds(c, b, abort)
 	}
@@ -46,7 +45,7 @@ func (k *rank) runQueued(c *activeCase, b launch.BatchBody, abort *collectives.A
 }
 
 // timeQueued calls queue for each sample of the batch, and then waits.
-func (k *rank) timeQueued(c *activeCase, b launch.BatchBody, abort *collectives.Abort, queue func() error) error {
+func (k *rank) timeQueued(c *activeCase, b launch.BatchBody, abort *transport.Abort, queue func() error) error {
 	if err := k.barriers().Barrier(); err != nil {
 		return err
 	}
@@ -86,7 +85,7 @@ func (k *rank) timeQueued(c *activeCase, b launch.BatchBody, abort *collectives.
 }
 
 // awaitStamp waits until the GPU has passed a stamp.
-func (k *rank) awaitStamp(c *activeCase, abort *collectives.Abort, i int) error {
+func (k *rank) awaitStamp(c *activeCase, abort *transport.Abort, i int) error {
 	if !c.nccl {
 		return k.gpuError(abort, k.gpuCtx.AwaitStamp(i)) // native work never waits for the network, so it ends
 	}
@@ -94,14 +93,14 @@ func (k *rank) awaitStamp(c *activeCase, abort *collectives.Abort, i int) error 
 }
 
 // readSample stores the time of a complete iteration, scaled by each.
-func (k *rank) readSample(abort *collectives.Abort, i int, each float64) error {
+func (k *rank) readSample(abort *transport.Abort, i int, each float64) error {
 	d, err := k.gpuCtx.Interval(i)
 	k.seconds[i] = d.Seconds() * each
 	return k.gpuError(abort, err)
 }
 
 // gpuError names the rank in an error of its GPU, and ends the other ranks' waits.
-func (k *rank) gpuError(abort *collectives.Abort, err error) error {
+func (k *rank) gpuError(abort *transport.Abort, err error) error {
 	if err == nil {
 		return nil
 	}

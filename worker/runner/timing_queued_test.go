@@ -13,6 +13,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
@@ -34,7 +36,7 @@ var gpuPaths = []struct {
 
 // openOneCase opens a launch for a small AllReduce.
 func openOneCase(t *testing.T, req *bench.Request, nodes []int) (*bench.Bench, bench.Case) {
-	req.Scopes, req.Ops = []string{record.GlobalScope}, []collectives.Op{collectives.AllReduce}
+	req.Scopes, req.Ops = []string{record.GlobalScope}, []schedule.Op{schedule.AllReduce}
 	req.Algorithms, req.Sizes, req.InPlace, req.Rotate = []string{"ring"}, []int64{96}, []bool{false}, true
 	spec := testSpec(req.Settings, nodes...)
 	cases, _, err := req.Cases(spec.Nodes)
@@ -163,7 +165,7 @@ func TestUnalignedOnDefaultStream(t *testing.T) {
 
 func TestUnalignedSlots(t *testing.T) {
 	c := &activeCase{groups: [][]int{{0, 1}}, unalign: 12}
-	c.Op, c.Dtype, c.Count = collectives.AllGather, reduce.Float, 2048
+	c.Op, c.Dtype, c.Count = schedule.AllGather, reduce.Float, 2048
 	for _, c.InPlace = range []bool{false, true} {
 		k := &rank{me: 1, program: new(collectives.Program)}
 		k.slots.plan(k, c, true, 1<<20)
@@ -351,7 +353,7 @@ func TestLaunchesOfABatchOnNCCL(t *testing.T) {
 }
 
 func TestErrorOfAGPUNamesItsRank(t *testing.T) {
-	abort := &collectives.Abort{}
+	abort := &transport.Abort{}
 	err := (&rank{global: 9, me: 1}).gpuError(abort, io.EOF)
 	expectValues(t, "9 true", new(runner).fault(err).Rank, errors.Is(abort.Err(), io.EOF))
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
 )
@@ -56,17 +57,17 @@ func TestBarriersOfEachMode(t *testing.T) {
 	must(t, k.slots.allocate(false, nil))
 	for name, c := range map[string]struct {
 		mode     string
-		op       collectives.Op
+		op       schedule.Op
 		waitEach bool
 		call     string
 		calls    int
 	}{
-		"pipelined: one before the batch": {launch.Pipelined, collectives.Broadcast, false, "barrier -1", 1},
-		"blocking: one before the batch":  {launch.Blocking, collectives.AllReduce, true, "barrier -1", 1},
-		"a start per iteration":           {launch.Barrier, collectives.Reduce, false, "start -1", 2},
-		"a broadcast starts at its root":  {launch.Barrier, collectives.Broadcast, false, "start 5", 2},
-		"timed: one per collective":       {launch.BarrierTimed, collectives.Scatter, false, "barrier 5", 6},
-		"timed as by earlier releases":    {launch.BarrierTimed, collectives.Gather, true, "barrier -1", 2},
+		"pipelined: one before the batch": {launch.Pipelined, schedule.Broadcast, false, "barrier -1", 1},
+		"blocking: one before the batch":  {launch.Blocking, schedule.AllReduce, true, "barrier -1", 1},
+		"a start per iteration":           {launch.Barrier, schedule.Reduce, false, "start -1", 2},
+		"a broadcast starts at its root":  {launch.Barrier, schedule.Broadcast, false, "start 5", 2},
+		"timed: one per collective":       {launch.BarrierTimed, schedule.Scatter, false, "barrier 5", 6},
+		"timed as by earlier releases":    {launch.BarrierTimed, schedule.Gather, true, "barrier -1", 2},
 	} {
 		r.active.Op, r.active.Root, others.calls, k.next = c.op, 5, nil, 0
 		runs, began := k.exec.Progress().Runs, machineClock()

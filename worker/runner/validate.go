@@ -9,6 +9,8 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 )
 
@@ -62,7 +64,7 @@ func (r *runner) validate(b launch.CheckBody) (any, error) {
 }
 
 // runValidated runs the collective that is validated. With -G, NCCL's runs in a CUDA graph, as the timed ones do.
-func (k *rank) runValidated(c *activeCase, abort *collectives.Abort, b collectives.Buffers) error {
+func (k *rank) runValidated(c *activeCase, abort *transport.Abort, b collectives.Buffers) error {
 	if !c.nccl || c.captured == 0 {
 		return k.runIteration(c, abort, b, 1)
 	}
@@ -115,15 +117,15 @@ func (k *rank) compare(c groupCase, out []byte) (wrong, first int64, err error) 
 		return 0, 0, nil // on NCCL, the rank has an output all the same
 	}
 	switch c.Op {
-	case collectives.AllToAll, collectives.AllGather, collectives.Gather:
+	case schedule.AllToAll, schedule.AllGather, schedule.Gather:
 		return k.compareBlocks(c, out)
-	case collectives.AllReduce, collectives.Reduce:
+	case schedule.AllReduce, schedule.Reduce:
 		return k.compareResult(c, out, 0)
-	case collectives.ReduceScatter:
+	case schedule.ReduceScatter:
 		return k.compareResult(c, out, int64(k.me)*c.block())
-	case collectives.Broadcast:
+	case schedule.Broadcast:
 		return k.compareSource(c, out, c.Root, 0)
-	case collectives.Scatter:
+	case schedule.Scatter:
 		return k.compareSource(c, out, c.Root, int64(k.me)*c.block())
 	default: // sendrecv: from the previous rank
 		return k.compareSource(c, out, (k.me+n-1)%n, 0)
@@ -135,7 +137,7 @@ func (k *rank) compare(c groupCase, out []byte) (wrong, first int64, err error) 
 func (k *rank) compareBlocks(c groupCase, out []byte) (wrong, first int64, err error) {
 	bytes := c.block() * int64(c.Dtype.Size())
 	at := int64(0)
-	if c.Op == collectives.AllToAll {
+	if c.Op == schedule.AllToAll {
 		at = int64(k.me) * c.block()
 	}
 	for i := range c.ranks {

@@ -9,6 +9,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 )
 
@@ -56,7 +57,7 @@ func TestSpoiledElementsInGPUMemory(t *testing.T) {
 
 func TestOutputInPlaceStaysPoisoned(t *testing.T) {
 	buffer := make([]byte, 4)
-	c := groupCase{collectives.Case{Op: collectives.Broadcast, Dtype: reduce.Float, Count: 1, Root: 1}, 2}
+	c := groupCase{collectives.Case{Op: schedule.Broadcast, Dtype: reduce.Float, Count: 1, Root: 1}, 2}
 	must(t, new(rank).fill(c, collectives.Buffers{In: buffer, Out: buffer}))
 	expectKnown(t, "output", buffer, []byte{0xa5, 0xa5, 0xa5, 0xa5})
 }

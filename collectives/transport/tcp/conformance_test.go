@@ -13,7 +13,9 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/linktest"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 	"busbw/collectives/schedule/scheduletest"
+	"busbw/collectives/transport"
 	"busbw/collectives/transport/tcp"
 )
 
@@ -28,7 +30,7 @@ func TestConformance(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			linktest.Run(t, func(t testing.TB, ranks int, abort *collectives.Abort) []collectives.Link {
+			linktest.Run(t, func(t testing.TB, ranks int, abort *transport.Abort) []transport.Link {
 				return connectAll(t, ranks, abort, cfg)
 			})
 		})
@@ -36,7 +38,7 @@ func TestConformance(t *testing.T) {
 }
 
 // connectAll returns fully connected links for ranks that share one listener.
-func connectAll(t testing.TB, ranks int, abort *collectives.Abort, cfg tcp.Config) []collectives.Link {
+func connectAll(t testing.TB, ranks int, abort *transport.Abort, cfg tcp.Config) []transport.Link {
 	t.Helper()
 	all := make([]int, ranks)
 	for r := range all {
@@ -47,7 +49,7 @@ func connectAll(t testing.TB, ranks int, abort *collectives.Abort, cfg tcp.Confi
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	links, errs := make([]collectives.Link, ranks), make([]error, ranks)
+	links, errs := make([]transport.Link, ranks), make([]error, ranks)
 	var wg sync.WaitGroup
 	for me := range all {
 		wg.Go(func() {
@@ -70,8 +72,8 @@ func connectAll(t testing.TB, ranks int, abort *collectives.Abort, cfg tcp.Confi
 // Between large one-way messages, the barrier token is acknowledged immediately.
 func TestTokenIsAcknowledged(t *testing.T) {
 	const size = 64 << 10 // large enough for a connection per direction
-	s := scheduletest.MustNew(t, collectives.Broadcast, "direct", collectives.Params{Ranks: 2})
-	abort, began := new(collectives.Abort), time.Now()
+	s := scheduletest.MustNew(t, schedule.Broadcast, "direct", schedule.Params{Ranks: 2})
+	abort, began := new(transport.Abort), time.Now()
 	links := connectAll(t, 2, abort, tcp.Config{})
 	run := func(me int) error {
 		team := collectives.Team{Global: []int{0, 1}, Node: []int{0, 1}, Me: me}
@@ -79,7 +81,7 @@ func TestTokenIsAcknowledged(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		p, err := r.Compile(collectives.Case{Op: collectives.Broadcast, Dtype: reduce.Uint8, Count: size, Schedule: s})
+		p, err := r.Compile(collectives.Case{Op: schedule.Broadcast, Dtype: reduce.Uint8, Count: size, Schedule: s})
 		if err != nil {
 			return err
 		}

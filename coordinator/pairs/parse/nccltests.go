@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/reports/findingid"
 	"busbw/reports/lazyregexp"
@@ -201,7 +201,7 @@ func busbw(r *record.Result) float64 {
 	if r.Stated != nil && r.Stated.Busbw != nil {
 		return *r.Stated.Busbw
 	}
-	op, err := collectives.ParseOp(r.Op)
+	op, err := schedule.ParseOp(r.Op)
 	if err != nil || len(r.Seconds) == 0 || r.Ranks < 2 {
 		return 0
 	}

@@ -4,12 +4,12 @@ import (
 	"math"
 	"math/bits"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // Choose returns the algorithm and protocol that NCCL picks without a tuner plugin or variables. Its constants were compared with
 // the tables of the real NCCL 2.32.3 only for A100 and H100 nodes: not for Blackwell, NVLink racks, SHARP or RCCL. PAT follows 2.30.
-func (s *System) Choose(op collectives.Op, bytes int64, nodes int) Choice {
+func (s *System) Choose(op schedule.Op, bytes int64, nodes int) Choice {
 	j := s.job(nodes)
 	candidates := j.candidates(op)
 	return candidates[j.choose(op, candidates, bytes)].Choice
@@ -27,11 +27,11 @@ type candidate struct {
 }
 
 // choose returns the index of the candidate that NCCL picks.
-func (j *job) choose(op collectives.Op, candidates []candidate, bytes int64) int {
+func (j *job) choose(op schedule.Op, candidates []candidate, bytes int64) int {
 	log2Bytes := bits.Len64(uint64(bytes)) - 1
 	best, least := 0, math.Inf(1)
 	const large = 4 << 20
-	isGiven := j.OnTwo != 0 && j.domains == 2 && op == collectives.AllReduce && bytes >= large
+	isGiven := j.OnTwo != 0 && j.domains == 2 && op == schedule.AllReduce && bytes >= large
 	for i := range candidates {
 		c := &candidates[i]
 		latency, gbps := c.latency, c.gbps
@@ -40,7 +40,7 @@ func (j *job) choose(op collectives.Op, candidates []candidate, bytes int64) int
 			continue
 		case c.Algorithm == Tree, c.Algorithm == NVLSTree && j.GPU == Blackwell && j.Domain <= j.GPUs: // racks have Arm CPUs
 			gbps *= treeShare(c.Protocol, log2Bytes)
-		case c.Choice == Choice{Ring, Simple} && op == collectives.AllReduce && j.domains > 1:
+		case c.Choice == Choice{Ring, Simple} && op == schedule.AllReduce && j.domains > 1:
 			latency *= ringPlateau
 		}
 		if t := latency + float64(bytes)/gbps/1e3; t < least {
@@ -51,7 +51,7 @@ func (j *job) choose(op collectives.Op, candidates []candidate, bytes int64) int
 }
 
 // candidates returns what NCCL can run for op.
-func (j *job) candidates(op collectives.Op) []candidate {
+func (j *job) candidates(op schedule.Op) []candidate {
 	if isP2P(op) {
 		return []candidate{{Choice: Choice{P2P, Simple}, gbps: 1, share: 1}}
 	}
@@ -65,7 +65,7 @@ func (j *job) candidates(op collectives.Op) []candidate {
 		}
 	}
 	g := j.graph()
-	if op == collectives.AllReduce {
+	if op == schedule.AllReduce {
 		add(Tree, j.treeRates(g))
 	}
 	add(Ring, j.ringRates(op, g))
@@ -73,23 +73,23 @@ func (j *job) candidates(op collectives.Op) []candidate {
 		return all
 	}
 	sharp := j.SHARP && j.domains > 1
-	if op == collectives.AllReduce && sharp {
+	if op == schedule.AllReduce && sharp {
 		add(CollNetChain, [3]float64{Simple: g.gbps / 2})
 	}
-	if j.domains == 1 || sharp && op == collectives.AllReduce {
+	if j.domains == 1 || sharp && op == schedule.AllReduce {
 		add(NVLS, [3]float64{Simple: j.nvlsRate(op, NVLS)})
 	}
-	if j.domains > 1 && op == collectives.AllReduce {
+	if j.domains > 1 && op == schedule.AllReduce {
 		add(NVLSTree, [3]float64{Simple: j.nvlsRate(op, NVLSTree)})
 	}
-	if j.local == 1 && op != collectives.AllReduce {
+	if j.local == 1 && op != schedule.AllReduce {
 		add(PAT, [3]float64{Simple: g.gbps * patShare})
 	}
 	return all
 }
 
-func isP2P(op collectives.Op) bool {
-	return op == collectives.AllToAll || op == collectives.Gather || op == collectives.Scatter || op == collectives.SendRecv
+func isP2P(op schedule.Op) bool {
+	return op == schedule.AllToAll || op == schedule.Gather || op == schedule.Scatter || op == schedule.SendRecv
 }
 
 // graph approximates the result of NCCL's search for rings.
@@ -122,22 +122,22 @@ func (j *job) graph() graph {
 func (j *job) llLimit() float64 { return byDomains{j.GPU.limits().ll, 39, 20.4}.at(j.domains) }
 
 // ringSteps returns the number of hops that a block makes.
-func (j *job) ringSteps(op collectives.Op) float64 {
-	if op == collectives.AllReduce {
+func (j *job) ringSteps(op schedule.Op) float64 {
+	if op == schedule.AllReduce {
 		return 2 * (j.ranks - 1)
 	}
 	return j.ranks - 1
 }
 
 // ringVolume returns the bytes on each link of a ring, per byte of the collective.
-func (j *job) ringVolume(op collectives.Op) float64 {
+func (j *job) ringVolume(op schedule.Op) float64 {
 	if op.Rooted() {
 		return 1
 	}
 	return j.ringSteps(op) / j.ranks
 }
 
-func (j *job) ringRates(op collectives.Op, g graph) [3]float64 {
+func (j *job) ringRates(op schedule.Op, g graph) [3]float64 {
 	volume := j.ringVolume(op)
 	return [3]float64{
 		LL:     min(g.gbps/2, j.llLimit()) / volume,
@@ -177,13 +177,13 @@ func (j *job) heads() float64 {
 }
 
 // nvlsRate returns 0 without NVSwitch, which nodes of up to four GPUs are assumed to lack.
-func (j *job) nvlsRate(op collectives.Op, a Algorithm) float64 {
+func (j *job) nvlsRate(op schedule.Op, a Algorithm) float64 {
 	limits, heads := j.GPU.limits(), j.heads()
 	if j.NoNVLS || j.Domain <= 4 || j.local <= 2 || heads < 2 {
 		return 0
 	}
 	each := min(limits.channel, graphNVLinkShare*j.nvlink/(heads+1)) * limits.nvls * (heads - 1) / heads
-	if op == collectives.AllReduce {
+	if op == schedule.AllReduce {
 		each *= 2
 	} else {
 		each *= (j.local - 1) / j.local
@@ -198,7 +198,7 @@ func (j *job) nvlsRate(op collectives.Op, a Algorithm) float64 {
 	if a == NVLSTree {
 		each = min(each, limits.nvlsTree.at(j.domains))
 	}
-	if op != collectives.AllReduce {
+	if op != schedule.AllReduce {
 		return heads * each
 	}
 	return heads * each / j.ringVolume(op)
@@ -229,7 +229,7 @@ func (j *job) ncclHops(c Choice) hops {
 }
 
 // latency returns the time in µs of a collective without data.
-func (j *job) latency(op collectives.Op, c Choice, h hops) float64 {
+func (j *job) latency(op schedule.Op, c Choice, h hops) float64 {
 	tree := h.levels*h.network + math.Log2(j.leaves)*h.leaf
 	switch c.Algorithm {
 	case Tree:

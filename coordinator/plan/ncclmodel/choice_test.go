@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 func hgx(g Generation, gpus int, nvlink, nic float64) System {
@@ -21,12 +21,12 @@ type cost struct{ us, gbps float64 }
 // Tree and Ring with LL, LL128 and Simple, and then the other algorithm that is enabled.
 // Left out is PAT with 8 GPUs per node, which 2.30 lacks; Ring/LL128 beats it there at every size.
 func TestCostsAreThoseOfTheRealLibrary(t *testing.T) {
-	const ar, ag = collectives.AllReduce, collectives.AllGather
+	const ar, ag = schedule.AllReduce, schedule.AllGather
 	a100, h100, single := hgx(Ampere, 8, 300, 25), hgx(Hopper, 8, 450, 50), hgx(Hopper, 1, 450, 50)
 	for _, c := range []struct {
 		system System
 		nodes  int
-		op     collectives.Op
+		op     schedule.Op
 		want   []cost
 	}{
 		{a100, 1, ar, []cost{{15.2, 29.1}, {31.5, 85.9}, {64.4, 110.4}, {15, 50.1}, {40.6, 126.2}, {56, 137.1}}},
@@ -59,22 +59,22 @@ func TestChoose(t *testing.T) {
 	sharp.SHARP = true
 	for _, c := range []struct {
 		system System
-		op     collectives.Op
+		op     schedule.Op
 		nodes  int
 		bytes  int64
 		want   string
 	}{
-		{h100, collectives.AllReduce, 1, 8, "Ring/LL"},
-		{h100, collectives.AllReduce, 1, 1 << 30, "NVLS/Simple"},
-		{h100, collectives.AllReduce, 2, 1 << 30, "NVLSTree/Simple"},
-		{h100, collectives.AllReduce, 10, 16 << 30, "Ring/Simple"},
-		{h100, collectives.AllReduce, 1000, 8, "Tree/LL"},
-		{h100, collectives.AllReduce, 1000, 16 << 30, "NVLSTree/Simple"},
-		{h100, collectives.AllToAll, 4, 1 << 20, "P2P/Simple"},
-		{h100, collectives.Broadcast, 4, 1 << 30, "Ring/Simple"},
-		{sharp, collectives.AllReduce, 64, 1 << 30, "NVLS/Simple"},
-		{hgx(Hopper, 1, 450, 50), collectives.AllGather, 16, 1 << 20, "PAT/Simple"},
-		{hgx(AMD, 8, 448, 50), collectives.AllReduce, 2, 1 << 30, "Ring/Simple"},
+		{h100, schedule.AllReduce, 1, 8, "Ring/LL"},
+		{h100, schedule.AllReduce, 1, 1 << 30, "NVLS/Simple"},
+		{h100, schedule.AllReduce, 2, 1 << 30, "NVLSTree/Simple"},
+		{h100, schedule.AllReduce, 10, 16 << 30, "Ring/Simple"},
+		{h100, schedule.AllReduce, 1000, 8, "Tree/LL"},
+		{h100, schedule.AllReduce, 1000, 16 << 30, "NVLSTree/Simple"},
+		{h100, schedule.AllToAll, 4, 1 << 20, "P2P/Simple"},
+		{h100, schedule.Broadcast, 4, 1 << 30, "Ring/Simple"},
+		{sharp, schedule.AllReduce, 64, 1 << 30, "NVLS/Simple"},
+		{hgx(Hopper, 1, 450, 50), schedule.AllGather, 16, 1 << 20, "PAT/Simple"},
+		{hgx(AMD, 8, 448, 50), schedule.AllReduce, 2, 1 << 30, "Ring/Simple"},
 	} {
 		if got := c.system.Choose(c.op, c.bytes, c.nodes).String(); got != c.want {
 			t.Errorf("%s of %d B on %d × %d %s: %s, want %s", c.op, c.bytes, c.nodes, c.system.GPUs, c.system.GPU, got, c.want)

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // A Curve is the likely time of one operation on one number of nodes, by size. It keeps what the sizes have in common, because
@@ -13,7 +13,7 @@ import (
 type Curve struct {
 	job        job
 	p          *parameters
-	op         collectives.Op
+	op         schedule.Op
 	candidates []candidate
 	chosen     [maxLog2 + 2]uint8 // 1 + the index of NCCL's choice, by the logarithm of a size; 0 until it is needed
 	floors     []float64          // see floor; as far as they were needed
@@ -23,12 +23,12 @@ type Curve struct {
 const maxLog2 = 61
 
 // Curve returns the times of an operation. Later changes of s do not affect it.
-func (s *System) Curve(op collectives.Op, nodes int) *Curve {
+func (s *System) Curve(op schedule.Op, nodes int) *Curve {
 	p, own := fitted(), *s
 	return own.curve(&p, op, nodes)
 }
 
-func (s *System) curve(p *parameters, op collectives.Op, nodes int) *Curve {
+func (s *System) curve(p *parameters, op schedule.Op, nodes int) *Curve {
 	c := &Curve{job: s.job(nodes), p: p, op: op}
 	if c.job.ranks > 1 {
 		c.candidates = c.job.candidates(op)

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // What a curve keeps from earlier sizes and links never changes a time.
@@ -14,7 +14,7 @@ func TestCurveMatchesEstimate(t *testing.T) {
 		gpu := []Generation{Ampere, Hopper, Blackwell, AMD, PCIe}[random.IntN(5)]
 		s := System{GPU: gpu, SHARP: random.IntN(4) == 0, GPUs: 1 << random.IntN(4), NVLinkGBps: 450, NICGBps: 50}
 		s.NICs, s.Domain, s.Links = s.GPUs, s.GPUs, DefaultLinks(gpu, InfiniBand)
-		op, nodes := collectives.Ops()[random.IntN(len(collectives.Ops()))], 1<<random.IntN(8)
+		op, nodes := schedule.Ops()[random.IntN(len(schedule.Ops()))], 1<<random.IntN(8)
 		curve := s.Curve(op, nodes)
 		for range 4 {
 			for range 10 {

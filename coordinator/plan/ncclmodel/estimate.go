@@ -3,7 +3,7 @@ package ncclmodel
 import (
 	"math"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // Estimate is the likely time of a collective.
@@ -21,12 +21,12 @@ type Shares struct {
 }
 
 // Estimate returns the likely time of a collective of at least one byte. The size is that of nccl-tests.
-func (s *System) Estimate(op collectives.Op, bytes int64, nodes int) Estimate {
+func (s *System) Estimate(op schedule.Op, bytes int64, nodes int) Estimate {
 	p := fitted()
 	return s.estimate(&p, op, bytes, nodes)
 }
 
-func (s *System) estimate(p *parameters, op collectives.Op, bytes int64, nodes int) Estimate {
+func (s *System) estimate(p *parameters, op schedule.Op, bytes int64, nodes int) Estimate {
 	return s.curve(p, op, nodes).estimate(bytes)
 }
 
@@ -43,7 +43,7 @@ type fittedCost struct {
 	onUplinks        bool    // they are slower than the NICs
 }
 
-func (j *job) cost(p *parameters, op collectives.Op, c *candidate) fittedCost {
+func (j *job) cost(p *parameters, op schedule.Op, c *candidate) fittedCost {
 	var l load
 	var latency float64
 	if c.Algorithm == P2P {
@@ -65,7 +65,7 @@ func (j *job) cost(p *parameters, op collectives.Op, c *candidate) fittedCost {
 }
 
 // time returns the seconds of a size, and the share of them that is latency.
-func (j *job) time(p *parameters, op collectives.Op, c Choice, k *fittedCost, bytes float64) (seconds, latencyShare float64) {
+func (j *job) time(p *parameters, op schedule.Op, c Choice, k *fittedCost, bytes float64) (seconds, latencyShare float64) {
 	transfer := bytes * k.perByte
 	total := k.latency + transfer + k.perByte*bytes*k.inFlight/(bytes+k.inFlight)
 	if c.Algorithm == P2P || c == (Choice{Ring, Simple}) && j.domains == 1 {
@@ -132,7 +132,7 @@ func (j *job) scatter(l load, domain float64) load {
 }
 
 // load returns that of an algorithm. In a packed job, a ring leaves a leaf once, and a double binary tree twice.
-func (j *job) load(p *parameters, op collectives.Op, a Algorithm) load {
+func (j *job) load(p *parameters, op schedule.Op, a Algorithm) load {
 	tree, ring := min(j.domains-1, 2), j.ringVolume(op)
 	switch a {
 	case Tree:
@@ -155,7 +155,7 @@ func (j *job) nvlsVolume(p *parameters) float64 { return 1 / (p.nvlsEfficiency *
 
 // bytesInFlight returns what a full pipeline holds, or 0 for algorithms whose links all work from the start.
 // Up to that much data takes twice as long, since the stages wait for each other.
-func (j *job) bytesInFlight(p *parameters, op collectives.Op, c Choice) float64 {
+func (j *job) bytesInFlight(p *parameters, op schedule.Op, c Choice) float64 {
 	levels := math.Log2(j.domains)
 	switch {
 	case c.Algorithm == NVLS, c.Algorithm == NVLSTree:
@@ -201,14 +201,14 @@ func (j *job) fittedHops(p *parameters, c Choice) hops {
 }
 
 // p2pLoad assumes PXN: data crosses rails over NVLink, so only traffic between groups of leaves uses uplinks.
-func (j *job) p2pLoad(p *parameters, op collectives.Op) load {
+func (j *job) p2pLoad(p *parameters, op schedule.Op) load {
 	near, far := (j.local-1)/j.ranks, (j.ranks-j.local)/j.ranks
 	beyondLeaf := (j.ranks - j.leafRanks) / j.ranks
 	var l load
 	switch op {
-	case collectives.AllToAll:
+	case schedule.AllToAll:
 		l = j.scatter(j.linkLoad(p, near, j.local*far, j.leafRanks*beyondLeaf), j.local*far)
-	case collectives.SendRecv:
+	case schedule.SendRecv:
 		l = j.scatter(j.linkLoad(p, j.onePeer(), max(j.oneNIC(), j.network()/peerGBps), 1), 1)
 	default:
 		l = j.linkLoad(p, near, j.oneNIC()*far, beyondLeaf)
@@ -225,9 +225,9 @@ func OneChannelSeconds(bytes int64) float64 {
 // oneNIC returns the inverse of the share of a domain's NICs that one GPU uses.
 func (j *job) oneNIC() float64 { return min(j.local, max(1, j.nics)) }
 
-func (j *job) p2pLatency(p *parameters, op collectives.Op) float64 {
+func (j *job) p2pLatency(p *parameters, op schedule.Op) float64 {
 	near, far := j.local-1, j.ranks-j.local
-	if op == collectives.SendRecv {
+	if op == schedule.SendRecv {
 		near, far = min(near, 1), min(far, 1)
 	}
 	latency := j.Links.Overhead + p.p2pOverhead + (min(near, 1)+near*p.peerCost)*j.Links.NVLinkLatency + min(1, j.leaves-1)*j.Leaf.Latency

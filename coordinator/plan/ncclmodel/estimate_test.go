@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // layouts returns systems of every kind, on which all node counts of the tests are valid.
@@ -33,7 +33,7 @@ func layouts() map[string]System {
 
 func TestPredictionsAreSoundAtEverySize(t *testing.T) {
 	for name, s := range layouts() {
-		for _, op := range collectives.Ops() {
+		for _, op := range schedule.Ops() {
 			for _, nodes := range []int{1, 2, 3, 48, 1280} {
 				before := 0.0
 				for bytes := int64(1); bytes < 1<<36; bytes += 1 + bytes*3/4 {
@@ -53,7 +53,7 @@ func TestPredictionsAreSoundAtEverySize(t *testing.T) {
 // More nodes can be faster where NCCL changes its algorithm, since its own estimates are not the times.
 func TestMoreNodesAreFasterOnlyWithAnotherChoice(t *testing.T) {
 	for name, s := range layouts() {
-		for _, op := range collectives.Ops() {
+		for _, op := range schedule.Ops() {
 			for bytes := int64(8); bytes < 1<<35; bytes *= 8 {
 				var before Estimate
 				for nodes := 2; nodes <= 4096; nodes *= 2 {
@@ -71,7 +71,7 @@ func TestMoreNodesAreFasterOnlyWithAnotherChoice(t *testing.T) {
 
 func TestTreesGainEquallyWithEachDoubling(t *testing.T) {
 	s := hgx(Hopper, 8, 450, 50)
-	at := func(nodes int) float64 { return s.Estimate(collectives.AllReduce, 8, nodes).Seconds }
+	at := func(nodes int) float64 { return s.Estimate(schedule.AllReduce, 8, nodes).Seconds }
 	if few, many := at(16)-at(8), at(1024)-at(512); math.Abs(many/few-1) > 0.01 {
 		t.Errorf("%g s from 8 to 16 nodes, %g s from 512 to 1024", few, many)
 	}
@@ -81,13 +81,13 @@ func TestOversubscription(t *testing.T) {
 	full, thin := hgx(Hopper, 8, 450, 50), hgx(Hopper, 8, 450, 50)
 	thin.Leaf = Leaf{Nodes: 32, Oversubscription: 4}
 	for _, c := range []struct {
-		op     collectives.Op
+		op     schedule.Op
 		nodes  int
 		slower float64
 	}{
-		{collectives.AllToAll, 32, 1},
-		{collectives.AllToAll, 256, 4 * 224.0 / 255},
-		{collectives.AllGather, 256, 1}, // a ring leaves each leaf once
+		{schedule.AllToAll, 32, 1},
+		{schedule.AllToAll, 256, 4 * 224.0 / 255},
+		{schedule.AllGather, 256, 1}, // a ring leaves each leaf once
 	} {
 		a, b := full.Estimate(c.op, 1<<40, c.nodes), thin.Estimate(c.op, 1<<40, c.nodes)
 		if math.Abs(b.Seconds/a.Seconds/c.slower-1) > 0.01 || (b.Shares.Uplinks > 0.9) != (c.slower > 1) {
@@ -99,7 +99,7 @@ func TestOversubscription(t *testing.T) {
 func BenchmarkPredict(b *testing.B) {
 	s := hgx(Hopper, 8, 450, 50)
 	for b.Loop() {
-		s.Predict(collectives.AllReduce, 1<<30, 1250)
+		s.Predict(schedule.AllReduce, 1<<30, 1250)
 	}
 }
 
@@ -108,7 +108,7 @@ func TestFastEndsAreLineRates(t *testing.T) {
 	s := System{GPU: Blackwell, Fabric: InfiniBand, GPUs: 8, NICs: 8, Domain: 8, NVLinkGBps: 900, NICGBps: 50}
 	s.Links = DefaultLinks(s.GPU, s.Fabric)
 	const bytes = 16 << 30
-	for op, want := range map[collectives.Op]float64{collectives.SendRecv: 50, collectives.Scatter: 2 * 400} { // half of a scatter stays
+	for op, want := range map[schedule.Op]float64{schedule.SendRecv: 50, schedule.Scatter: 2 * 400} { // half of a scatter stays
 		if fast := bytes / s.Predict(op, bytes, 2).Low / 1e9; fast > want || fast < 0.97*want {
 			t.Errorf("%s: up to %.1f GB/s, want %g", op, fast, want)
 		}

@@ -3,7 +3,7 @@ package ncclmodel
 import (
 	"math"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // Prediction is an Estimate with an interval that is meant to hold nine of ten measurements.
@@ -14,7 +14,7 @@ type Prediction struct {
 }
 
 // Predict returns the time of a collective of at least one byte, with its interval.
-func (s *System) Predict(op collectives.Op, bytes int64, nodes int) Prediction {
+func (s *System) Predict(op schedule.Op, bytes int64, nodes int) Prediction {
 	p, errs := fitted(), fittedErrors()
 	return s.predict(&p, &errs, op, bytes, nodes)
 }
@@ -35,12 +35,12 @@ const (
 
 type features [featureCount]float64
 
-func (j *job) features(op collectives.Op, e Estimate) features {
+func (j *job) features(op schedule.Op, e Estimate) features {
 	f := features{always: 1, latencyBound: e.Shares.Latency, scale: max(0, min(math.Log2(j.ranks/64), 5)) / 5}
 	switch {
 	case isP2P(op):
 		f[p2pOp] = 1
-	case op != collectives.AllReduce:
+	case op != schedule.AllReduce:
 		f[ringOp] = 1
 	}
 	if j.local > float64(j.GPUs) {
@@ -103,7 +103,7 @@ const (
 )
 
 // predict returns the likely time with an interval that covers every system which the description leaves open.
-func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, bytes int64, nodes int) Prediction {
+func (s *System) predict(p *parameters, errs *errorModel, op schedule.Op, bytes int64, nodes int) Prediction {
 	likely, slow := *s, *s
 	switch {
 	case s.GPU == PCIe && s.Path == 0 && !s.HostMeasured:
@@ -118,7 +118,7 @@ func (s *System) predict(p *parameters, errs *errorModel, op collectives.Op, byt
 	return out
 }
 
-func (s *System) interval(p *parameters, errs *errorModel, op collectives.Op, bytes int64, nodes int) Prediction {
+func (s *System) interval(p *parameters, errs *errorModel, op schedule.Op, bytes int64, nodes int) Prediction {
 	j := s.job(nodes)
 	out := Prediction{Estimate: s.estimate(p, op, bytes, nodes)}
 	typical := errs.typical(j.features(op, out.Estimate))
@@ -166,11 +166,11 @@ func (s *System) otherGenerations(p *parameters) (all []System) {
 }
 
 // widenForNetwork adds to an interval what differs from one network to another.
-func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nodes int, out *Prediction) {
+func (j *job) widenForNetwork(p *parameters, op schedule.Op, bytes int64, nodes int, out *Prediction) {
 	lossless := *p // on some clusters, NVLink and the NICs do not slow each other
 	lossless.linkOverlap = 100
 	out.Low = min(out.Low, j.estimate(&lossless, op, bytes, nodes).Seconds)
-	if op == collectives.SendRecv || op == collectives.Scatter { // published tables reach the line rates
+	if op == schedule.SendRecv || op == schedule.Scatter { // published tables reach the line rates
 		out.Low = min(out.Low, out.Low*out.Shares.Latency+j.LeastTime(op, bytes, nodes))
 	}
 	if j.Fabric == "" && j.Links == p.links(j.GPU, j.Fabric) {
@@ -181,10 +181,10 @@ func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nod
 	curve := j.curve(p, op, nodes)
 	out.High = max(out.High, curve.seconds(curve.choose(bytes), bytes)) // see pick
 	switch {
-	case op == collectives.AllToAll && j.Domain > j.GPUs:
+	case op == schedule.AllToAll && j.Domain > j.GPUs:
 		out.High = max(out.High, rackAllToAll*out.Seconds)
 		out.Note = "alltoall between NVLink racks: published tables disagree; GB200 is as predicted, GB300 over three times slower"
-	case op == collectives.AllReduce && j.SHARP:
+	case op == schedule.AllReduce && j.SHARP:
 		plain := *j.System
 		plain.SHARP = false
 		out.High = max(out.High, plain.estimate(p, op, bytes, nodes).Seconds)
@@ -198,32 +198,32 @@ func (j *job) widenForNetwork(p *parameters, op collectives.Op, bytes int64, nod
 }
 
 // untested returns a note if too few tables are published to know the error.
-func (j *job) untested(op collectives.Op) string {
+func (j *job) untested(op schedule.Op) string {
 	const wider = ", so the interval has an assumed margin"
 	switch {
 	case j.GPU == PCIe && j.GPUs > 1:
 		return "GPUs without NVLink were checked on only two machines" + wider
 	case op.Rooted():
 		return "the model was not checked on broadcast, reduce, gather or scatter" + wider
-	case op == collectives.SendRecv:
+	case op == schedule.SendRecv:
 		return "sendrecv depends on NCCL's channels per peer and was checked on one cluster" + wider
-	case op == collectives.AllToAll && j.leaves > 1 && j.Leaf.Oversubscription > 1:
+	case op == schedule.AllToAll && j.leaves > 1 && j.Leaf.Oversubscription > 1:
 		return "the model was not checked on alltoall over oversubscribed leaves" + wider
 	}
 	return ""
 }
 
 // LeastTime returns the seconds that NVLink, the NICs and the uplinks need at line rate, whatever the algorithm.
-func (s *System) LeastTime(op collectives.Op, bytes int64, nodes int) float64 {
+func (s *System) LeastTime(op schedule.Op, bytes int64, nodes int) float64 {
 	j, ns := s.job(nodes), 0.0 // per byte
 	if j.local > 1 {
 		volume := j.ringVolume(op) * j.nvlinkHops()
 		switch {
-		case op == collectives.SendRecv:
+		case op == schedule.SendRecv:
 			volume = j.onePeer()
 		case isP2P(op):
 			volume = (j.local - 1) / j.ranks
-		case op == collectives.AllReduce && j.nvlsRate(op, NVLS) > 0:
+		case op == schedule.AllReduce && j.nvlsRate(op, NVLS) > 0:
 			volume = 1
 		}
 		ns = volume / j.nvlink
@@ -231,9 +231,9 @@ func (s *System) LeastTime(op collectives.Op, bytes int64, nodes int) float64 {
 	if j.domains > 1 {
 		volume := j.leastVolume(op, j.local)
 		switch op {
-		case collectives.SendRecv, collectives.Gather:
+		case schedule.SendRecv, schedule.Gather:
 			volume *= j.oneNIC()
-		case collectives.Scatter: // with PXN, the root reaches the other NICs over NVLink
+		case schedule.Scatter: // with PXN, the root reaches the other NICs over NVLink
 			ns = max(ns, (1-1/j.ranks)/(min(j.local-1, 1)*j.nvlink+j.network()/j.oneNIC()))
 		}
 		ns = max(ns, volume/j.network())
@@ -245,26 +245,26 @@ func (s *System) LeastTime(op collectives.Op, bytes int64, nodes int) float64 {
 }
 
 // LeastRingTime returns the seconds that the NICs need for a ring at line rate. It is 0 where NCCL has an algorithm that sends less.
-func (s *System) LeastRingTime(op collectives.Op, bytes int64, nodes int) float64 {
+func (s *System) LeastRingTime(op schedule.Op, bytes int64, nodes int) float64 {
 	j := s.job(nodes)
-	if j.domains <= 2 || isP2P(op) || op == collectives.AllReduce && j.SHARP {
+	if j.domains <= 2 || isP2P(op) || op == schedule.AllReduce && j.SHARP {
 		return 0
 	}
 	return j.ringVolume(op) / j.network() * float64(bytes) / 1e9
 }
 
 // leastVolume returns the bytes that must enter or leave a part of the ranks, per byte of the collective.
-func (j *job) leastVolume(op collectives.Op, part float64) float64 {
+func (j *job) leastVolume(op schedule.Op, part float64) float64 {
 	outside := 1 - part/j.ranks
 	switch op {
-	case collectives.AllToAll:
+	case schedule.AllToAll:
 		return part * outside
-	case collectives.AllReduce:
+	case schedule.AllReduce:
 		if j.SHARP {
 			return 1
 		}
 		return 2 * outside
-	case collectives.Broadcast, collectives.Reduce, collectives.SendRecv:
+	case schedule.Broadcast, schedule.Reduce, schedule.SendRecv:
 		return 1
 	}
 	return outside

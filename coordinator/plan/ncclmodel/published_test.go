@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 )
 
 // point is a published time.
 type point struct {
 	cluster string
 	system  System // without Links
-	op      collectives.Op
+	op      schedule.Op
 	nodes   int
 	bytes   int64
 	seconds float64
@@ -57,7 +57,7 @@ func readPublished(t testing.TB) (all []point) {
 }
 
 func appendTimes(all []point, x point, fields []string) (_ []point, err error) {
-	if x.op, err = collectives.ParseOp(fields[0]); err != nil {
+	if x.op, err = schedule.ParseOp(fields[0]); err != nil {
 		return nil, err
 	}
 	if x.nodes, err = strconv.Atoi(fields[1]); err != nil {

@@ -5,26 +5,28 @@ import (
 	"time"
 
 	"busbw/collectives"
+	"busbw/collectives/host"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
 )
 
 // allReduce is an out-of-place ring all-reduce in registered buffers.
 type allReduce struct {
 	w        *job
 	c        collectives.Case
-	buffers  []*collectives.HostBuffer
+	buffers  []*host.Buffer
 	programs []*collectives.Program
 }
 
 func newAllReduce(w *job, bytes int64, pieces int) (*allReduce, error) {
-	a := &allReduce{w: w, c: collectives.Case{Op: collectives.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: bytes / 4}}
+	a := &allReduce{w: w, c: collectives.Case{Op: schedule.AllReduce, Dtype: reduce.Float, Redop: reduce.Sum, Count: bytes / 4}}
 	var err error
-	if a.c.Schedule, err = collectives.New(collectives.AllReduce, "ring",
-		collectives.Params{Ranks: w.n, Pieces: pieces, Channels: 1}); err != nil {
+	if a.c.Schedule, err = schedule.New(schedule.AllReduce, "ring",
+		schedule.Params{Ranks: w.n, Pieces: pieces, Channels: 1}); err != nil {
 		return nil, err
 	}
 	for i, r := range w.ranks {
-		b, err := collectives.AllocHost(2*bytes, false)
+		b, err := host.Alloc(2*bytes, false)
 		if err != nil {
 			return nil, err
 		}

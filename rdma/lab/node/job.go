@@ -12,6 +12,8 @@ import (
 	"busbw/collectives"
 	"busbw/collectives/linktest"
 	"busbw/collectives/reduce"
+	"busbw/collectives/schedule"
+	"busbw/collectives/transport"
 	"busbw/rdma"
 )
 
@@ -20,7 +22,7 @@ type job struct {
 	m       *rendezvous
 	n       int // total ranks
 	first   int // first rank of this process
-	abort   *collectives.Abort
+	abort   *transport.Abort
 	hub     *collectives.Hub
 	devices []*rdma.Device
 	links   []*rdma.Link
@@ -44,7 +46,7 @@ func rail(o *options) (rdma.Rail, rdma.Settings, error) {
 }
 
 func newWorld(o *options, m *rendezvous) (*job, error) {
-	w := &job{m: m, n: o.nodes * o.ranks, first: (o.id - 1) * o.ranks, abort: new(collectives.Abort)}
+	w := &job{m: m, n: o.nodes * o.ranks, first: (o.id - 1) * o.ranks, abort: new(transport.Abort)}
 	w.hub = collectives.NewHub(o.ranks, w.abort)
 	r, s, err := rail(o)
 	if err != nil {
@@ -160,8 +162,8 @@ func runCollectives(o *options, m *rendezvous) error {
 		{Dtype: reduce.Double, Redop: reduce.Max}, {Dtype: reduce.Uint64, Redop: reduce.Min},
 	}
 	cases := 0
-	for _, op := range collectives.Ops() {
-		for _, name := range collectives.Algorithms(op) {
+	for _, op := range schedule.Ops() {
+		for _, name := range schedule.Algorithms(op) {
 			for _, count := range []int64{1, 1009, 100003} {
 				if op.Blocked() {
 					count *= int64(w.n)
@@ -172,8 +174,8 @@ func runCollectives(o *options, m *rendezvous) error {
 				for g := range nodes {
 					nodes[g] = g / o.ranks
 				}
-				if c.Schedule, err = collectives.New(op, name,
-					collectives.Params{Ranks: w.n, Root: c.Root, Nodes: nodes, Pieces: 1 + cases%3, Channels: 1}); err != nil {
+				if c.Schedule, err = schedule.New(op, name,
+					schedule.Params{Ranks: w.n, Root: c.Root, Nodes: nodes, Pieces: 1 + cases%3, Channels: 1}); err != nil {
 					return fmt.Errorf("%s %s: %w", op, name, err)
 				}
 				for _, c.InPlace = range []bool{false, true} {

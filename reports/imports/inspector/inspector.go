@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
@@ -32,7 +32,7 @@ type Job struct {
 
 // series holds the events of one operation and size on one communicator.
 type series struct {
-	op           collectives.Op
+	op           schedule.Op
 	bytes        int64
 	ranks, nodes int
 	comm         int
@@ -75,7 +75,7 @@ func (n *Job) addEvent(o *token.Object) {
 		return
 	}
 	whole := int64(size.Value)
-	if op == collectives.AllGather || op == collectives.ReduceScatter { // the dump has the size per rank
+	if op == schedule.AllGather || op == schedule.ReduceScatter { // the dump has the size per rank
 		whole *= int64(ranks.Value)
 	}
 	key := fmt.Sprint(o.Text("id"), " ", op, " ", whole)
@@ -184,10 +184,10 @@ func (c *series) result(run string) record.Result {
 	return r
 }
 
-var operations = map[string]collectives.Op{
-	"AllReduce": collectives.AllReduce, "AllGather": collectives.AllGather, "ReduceScatter": collectives.ReduceScatter,
-	"Broadcast": collectives.Broadcast, "Reduce": collectives.Reduce, "AlltoAll": collectives.AllToAll,
-	"SendRecv": collectives.SendRecv, "Send": collectives.SendRecv,
+var operations = map[string]schedule.Op{
+	"AllReduce": schedule.AllReduce, "AllGather": schedule.AllGather, "ReduceScatter": schedule.ReduceScatter,
+	"Broadcast": schedule.Broadcast, "Reduce": schedule.Reduce, "AlltoAll": schedule.AllToAll,
+	"SendRecv": schedule.SendRecv, "Send": schedule.SendRecv,
 }
 
 // IsSection reports whether a member of this name holds part of an event. The caller merges such members into one object.
@@ -207,7 +207,7 @@ func (n *Job) Add(o *token.Object) bool {
 
 // RankTimes holds how long each rank spent in the collectives of one operation, size and communicator.
 type RankTimes struct {
-	Op          collectives.Op
+	Op          schedule.Op
 	Ranks       int // size of the communicator
 	Collectives int
 	Micros      map[int][]float64 // by rank; ranks without a dump are missing

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/sliceutil"
@@ -146,7 +146,7 @@ func inMillis(rows []row) bool {
 
 // rankBounds returns the range of rank counts for which op has the observed bus factor. Both are 0 if the factor is
 // unknown or nothing fits. hi is -1 if there is no upper bound.
-func (c *inference) rankBounds(op collectives.Op) (lo, hi int) {
+func (c *inference) rankBounds(op schedule.Op) (lo, hi int) {
 	if op.Blocked() && c.perRank > 1 && c.perRank <= parser.MaxRanks {
 		return int(c.perRank), int(c.perRank)
 	}
@@ -155,7 +155,7 @@ func (c *inference) rankBounds(op collectives.Op) (lo, hi int) {
 	}
 	var n func(f float64) float64
 	switch f2, _ := op.BusFactor(2); {
-	case op == collectives.AllReduce:
+	case op == schedule.AllReduce:
 		n = func(f float64) float64 { return 2 / (2 - f) }
 	case f2 == 0.5:
 		n = func(f float64) float64 { return 1 / (1 - f) }
@@ -163,7 +163,7 @@ func (c *inference) rankBounds(op collectives.Op) (lo, hi int) {
 		return 0, 0
 	}
 	top := 2.0
-	if op != collectives.AllReduce {
+	if op != schedule.AllReduce {
 		top = 1
 	}
 	if c.factor.lo >= top {
@@ -181,30 +181,30 @@ func (c *inference) rankBounds(op collectives.Op) (lo, hi int) {
 }
 
 // fits reports whether op on n ranks has the observed bus factor.
-func (c *inference) fits(op collectives.Op, n int) bool {
+func (c *inference) fits(op schedule.Op, n int) bool {
 	f, ok := op.BusFactor(n)
 	return !ok || !c.bounded || c.factor.widened().contains(f) || math.Abs(f-(c.factor.lo+c.factor.hi)/2) < 0.002
 }
 
 // guessOp returns the operations that could have printed the rows. If there is only one, it also returns it and the
 // reasons. ranks is the length of the device list, or 0.
-func (c *inference) guessOp(ranks int) (op collectives.Op, why string, maybe []collectives.Op) {
+func (c *inference) guessOp(ranks int) (op schedule.Op, why string, maybe []schedule.Op) {
 	if c.noRedop {
-		return collectives.AllToAll, "redop is blank", []collectives.Op{collectives.AllToAll}
+		return schedule.AllToAll, "redop is blank", []schedule.Op{schedule.AllToAll}
 	}
 	blocked := c.perRank > 1
 	if c.typeOnly && blocked {
-		return collectives.AllGather, "no column for redop or root", []collectives.Op{collectives.AllGather}
+		return schedule.AllGather, "no column for redop or root", []schedule.Op{schedule.AllGather}
 	}
-	var all []collectives.Op
-	for _, o := range collectives.Ops() {
+	var all []schedule.Op
+	for _, o := range schedule.Ops() {
 		switch {
 		case c.perRank == 1 && o.Blocked() && ranks != 1, blocked && !o.Blocked():
 		case o.Rooted() != c.root && !(c.oldLayout && o.Blocked()):
-		case o.Reduces() != (c.redop != "") && o != collectives.SendRecv:
-		case o == collectives.SendRecv && c.redop == "" && !c.oldLayout:
-		case o == collectives.SendRecv && c.checked && !c.inPlaceNA, o == collectives.AllToAll && c.checked && !c.inPlaceNA && !c.oldLayout:
-		case c.inPlaceNA && o != collectives.SendRecv && o != collectives.AllToAll:
+		case o.Reduces() != (c.redop != "") && o != schedule.SendRecv:
+		case o == schedule.SendRecv && c.redop == "" && !c.oldLayout:
+		case o == schedule.SendRecv && c.checked && !c.inPlaceNA, o == schedule.AllToAll && c.checked && !c.inPlaceNA && !c.oldLayout:
+		case c.inPlaceNA && o != schedule.SendRecv && o != schedule.AllToAll:
 		case c.bounded && ranks > 1 && !c.fits(o, ranks):
 		case c.bounded && ranks == 0 && !c.fitsAnyRanks(o):
 		default:
@@ -233,11 +233,11 @@ func (c *inference) guessOp(ranks int) (op collectives.Op, why string, maybe []c
 }
 
 // excludesOneRank reports whether no operation gives the rows on one rank, where the bus factor is 0 or 1.
-func (c *inference) excludesOneRank() bool { return c.bounded && !c.fits(collectives.Broadcast, 2) }
+func (c *inference) excludesOneRank() bool { return c.bounded && !c.fits(schedule.Broadcast, 2) }
 
 // fitsAnyRanks reports whether op has the observed bus factor for some number of ranks.
-func (c *inference) fitsAnyRanks(op collectives.Op) bool {
-	if f2, _ := op.BusFactor(2); f2 == 1 && op != collectives.AllReduce {
+func (c *inference) fitsAnyRanks(op schedule.Op) bool {
+	if f2, _ := op.BusFactor(2); f2 == 1 && op != schedule.AllReduce {
 		return c.factor.widened().contains(1)
 	}
 	lo, _ := c.rankBounds(op)
@@ -246,8 +246,8 @@ func (c *inference) fitsAnyRanks(op collectives.Op) bool {
 
 // excludes reports whether the named operation cannot have printed the rows.
 func (c *inference) excludes(name string) bool {
-	op, err := collectives.ParseOp(name)
-	return err == nil && (c.perRank > 1 && !op.Blocked() || c.bounded && c.factor.lo > 1.2 && op != collectives.AllReduce)
+	op, err := schedule.ParseOp(name)
+	return err == nil && (c.perRank > 1 && !op.Blocked() || c.bounded && c.factor.lo > 1.2 && op != schedule.AllReduce)
 }
 
 // intervalOf returns the values that round to n.
@@ -257,7 +257,7 @@ func intervalOf(n token.Number) interval {
 }
 
 // resolveOp determines the operation from the output, the command line or the numbers, in that order.
-func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op collectives.Op, known bool) {
+func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op schedule.Op, known bool) {
 	w.Op, w.OpFrom = blk.op, parser.Named
 	if w.Op == "" && blk.cmd.op != hypercube && blk.isHypercube() {
 		w.Op, w.OpFrom, w.opInferred = hypercube, "inferred from the numbers: redop is blank, and algbw includes the bus factor", true
@@ -266,7 +266,7 @@ func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op collective
 		w.Op, w.OpFrom = blk.cmd.op, parser.FromCommand
 	}
 	if w.Op != "" {
-		op, err := collectives.ParseOp(w.Op)
+		op, err := schedule.ParseOp(w.Op)
 		return op, err == nil
 	}
 	w.OpFrom = ""
@@ -281,7 +281,7 @@ func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op collective
 		op, why, maybe = c.guessOp(0)
 	}
 	if len(maybe) != 1 {
-		names := sliceutil.Map(maybe, collectives.Op.String)
+		names := sliceutil.Map(maybe, schedule.Op.String)
 		if len(names) == 0 {
 			names = []string{"no known operation"}
 		}
@@ -295,7 +295,7 @@ func (w *testRun) resolveOp(blk *block, c *inference, listed int) (op collective
 }
 
 // resolveRanks determines the number of ranks, and notes where the sources disagree.
-func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op collectives.Op, known bool, listed int) {
+func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op schedule.Op, known bool, listed int) {
 	lo, hi := 0, 0
 	if known {
 		lo, hi = c.rankBounds(op)
@@ -325,7 +325,7 @@ func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op collec
 		if lo != hi { // the record then lacks them
 			w.Notef("the ranks are not listed;%s %s", parser.FormatRanks(" ", lo, hi), w.RanksFrom)
 		}
-	case !known && c.perRank > 1 && c.perRank <= parser.MaxRanks && c.fits(collectives.AllGather, int(c.perRank)):
+	case !known && c.perRank > 1 && c.perRank <= parser.MaxRanks && c.fits(schedule.AllGather, int(c.perRank)):
 		w.Ranks, w.RanksFrom = [2]int{int(c.perRank), int(c.perRank)}, "from size/count"
 	case zeroBusbw(run.rows): // with several ranks, busbw is at least half of algbw
 		w.Ranks, w.RanksFrom = [2]int{1, 1}, "from a busbw of 0"

@@ -5,7 +5,7 @@ import (
 	"math"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
@@ -62,7 +62,7 @@ func (t *NamedRows) Add(o *token.Object) {
 		if word := o.Text(k); word != "" {
 			if word != t.word {
 				t.word, t.op = strings.Clone(word), ""
-				if op, err := collectives.ParseOp(opName(word)); err == nil {
+				if op, err := schedule.ParseOp(opName(word)); err == nil {
 					t.op = op.String()
 				}
 			}

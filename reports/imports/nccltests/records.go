@@ -9,7 +9,7 @@ import (
 	"sort"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/hardware"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
@@ -55,7 +55,7 @@ func (s *Reader) emitRun(blk *block, run *runRows, beside int) {
 	w.applySummary(run)
 	w.dropOwnFailure(blk, run)
 	w.resolveState(s, blk, run)
-	if op == collectives.AllToAll && known && blk.layout.delta {
+	if op == schedule.AllToAll && known && blk.layout.delta {
 		for i := range run.rows { // alltoall does not run in place, so that difference is not an error
 			run.rows[i].halves[1].wrong = token.Number{}
 		}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/collectives"
+	"busbw/collectives/schedule"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
@@ -119,8 +119,8 @@ func (t Test) DependsOn(name string) bool {
 		Provider):
 		return t.Nodes != 1
 	case hasPrefix(name, "NCCL_NVLS"):
-		op, err := collectives.ParseOp(t.Op)
-		hasNVLSAlgorithm := err != nil || op == collectives.AllReduce || op == collectives.AllGather || op == collectives.ReduceScatter
+		op, err := schedule.ParseOp(t.Op)
+		hasNVLSAlgorithm := err != nil || op == schedule.AllReduce || op == schedule.AllGather || op == schedule.ReduceScatter
 		mayHaveNVLS := !gpu.IsListed() || (gpu.Family == hardware.Hopper || gpu.Family == hardware.Blackwell) &&
 			gpu.Form != hardware.BridgedCard
 		return hasLocalPeers && hasNVLSAlgorithm && mayHaveNVLS
