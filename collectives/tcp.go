@@ -2,5 +2,5 @@ package collectives
 
 import "busbw/collectives/transport/tcp"
 
-// TCPConfig is the name under which the manual shows [tcp.Config].
+// TCPConfig is [tcp.Config], for other programs.
 type TCPConfig = tcp.Config

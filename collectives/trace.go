@@ -71,13 +71,3 @@ func (r *Rank) Trace(p *Program, b Buffers) ([]TraceEvent, error) {
 	}
 	return all, nil
 }
-
-// Moment is the former name of TraceEvent.
-//
-// Deprecated: Use TraceEvent.
-type Moment = TraceEvent
-
-// Watch is the former name of Trace.
-//
-// Deprecated: Use Trace.
-func (r *Rank) Watch(p *Program, b Buffers) ([]TraceEvent, error) { return r.Trace(p, b) }

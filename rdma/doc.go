@@ -4,8 +4,6 @@
 // A [Link] implements transport.Link on one port, and a [Bundle] stripes data over several. A [SlotLink] carries
 // GPU data. A [Pair] runs perftest-style link tests. Package worker/judge decides whether a port is healthy.
 //
-// This package is not API.
-//
 // # Tests
 //
 // The tests use a fake libibverbs. It carries data between processes and finds its devices in files, so a mount

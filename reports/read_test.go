@@ -27,3 +27,10 @@ func TestProgramsMayChangeTheResultsThatTheyRead(t *testing.T) {
 		t.Errorf("the second result changed too: hosts %q, settings %q, rails %q", other.Hosts, other.Config, other.Verbs.Rails)
 	}
 }
+
+func TestReadFileOpensAStoredRun(t *testing.T) {
+	results, warnings, err := reports.ReadFile("../cmd/busbw/testdata/releases/bede2c93/run.jsonl.zst")
+	if err != nil || len(warnings) > 0 || len(results) != 6 || reports.Conclude(results).Verdict != record.Pass {
+		t.Errorf("%d results, warnings %q, error %v", len(results), warnings, err)
+	}
+}

@@ -96,7 +96,7 @@ func imported(t *testing.T) map[string]string {
 		for _, w := range words[1:] {
 			dep, ok := strings.CutPrefix(w, "busbw/")
 			if w == "busbw/reports" {
-				t.Errorf("%s imports %s, which only has aliases for other programs: import the package that defines the name", pkg, w)
+				t.Errorf("%s imports %s, which is only for other programs: import the package that defines the name", pkg, w)
 			}
 			if from, to := component(pkg), component(dep); ours && ok && !isLeaf(dep) && from != to {
 				all[from] += " " + to

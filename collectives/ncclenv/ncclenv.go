@@ -4,8 +4,6 @@
 //
 // Values are stored in results and sent to workers as a map from name to text. Code that acts on a value reads it
 // from a Config. To add a variable, add a field to Config and a row to All.
-//
-// This package is not API. Other programs use package collectives.
 package ncclenv
 
 import (

@@ -5,8 +5,6 @@
 // The package also chooses an algorithm (Auto, Layout.Estimate), divides buffers into chunks (Pieces), and defines
 // where each rank stores them (Place). To add an algorithm, add a row to the table in algorithms.go.
 //
-// This package is not API. Other programs use package collectives.
-//
 // # Every NIC of a node
 //
 // One ring through all ranks would leave a node by only one NIC. So the coordinator picks a local rank for each NIC

@@ -1,8 +1,6 @@
 // Package sim executes schedules symbolically, without data. Check proves that a schedule is correct and free of
 // deadlocks. Simulate predicts its time on a schedule.Fabric with the alpha-beta model.
 //
-// This package is not API. Other programs use package collectives.
-//
 // # The model
 //
 // Simulate knows the paths within a node, between nodes and between leaf switches, and the NICs and uplinks that ranks

@@ -1,5 +1,3 @@
 // Package transport defines Link, the interface that carries data between ranks of different processes, and the
 // errors of all transports. Packages transport/tcp and rdma implement it.
-//
-// This package is not API. Other programs use package collectives.
 package transport

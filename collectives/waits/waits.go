@@ -1,6 +1,4 @@
 // Package waits divides the time of a rank on a GPU by what its thread waited for.
-//
-// This package is not API. Other programs use package collectives.
 package waits
 
 import "time"

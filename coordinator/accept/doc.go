@@ -79,6 +79,4 @@
 //     own. On all 4, they suggest the image or the firmware.
 //
 // A rate is in GB/s until it is printed.
-//
-// This package is not API.
 package accept

@@ -3,8 +3,6 @@
 //
 // It starts no launch, prints nothing and writes no file. That is the job of package measure.
 //
-// This package is not API.
-//
 // # Hardware limits
 //
 // Three lower bounds on time do not depend on the algorithm: the memory traffic, the traffic on a GPU's links, and the

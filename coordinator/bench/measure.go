@@ -45,7 +45,7 @@ func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 	if err := b.timeCase(ctx, c, &res); err != nil {
 		return res, err
 	}
-	if res.Verbs != nil || res.Memory != record.MemoryHost || res.Over(record.LinkTCP) {
+	if res.Verbs != nil || res.Memory != record.MemoryHost || res.UsesLink(record.LinkTCP) {
 		if err := b.collectCounters(ctx, c, &res); err != nil {
 			return res, err
 		}
@@ -146,7 +146,7 @@ func (b *Bench) takeCaseReplies(c Case, body launch.CaseBody, replies []launch.C
 
 // describePath adds the settings and notes that apply to the link of a result.
 func (b *Bench) describePath(c Case, res *record.Result) {
-	if b.verbs != nil && res.Over(record.LinkVerbs) {
+	if b.verbs != nil && res.UsesLink(record.LinkVerbs) {
 		res.Verbs = b.verbsOf(c)
 	}
 	if !c.nccl {
@@ -154,13 +154,13 @@ func (b *Bench) describePath(c Case, res *record.Result) {
 	}
 	res.Notes = slices.Concat(res.Notes, b.timingNotes(c), b.layoutNotes(c), b.quotaNotesOf(c))
 	leavesProcess := res.Link != record.LinkMemory && res.Link != record.LinkNone && !b.gpu
-	if leavesProcess || res.Over(record.LinkTCP) || res.Over(record.LinkVerbs) {
+	if leavesProcess || res.UsesLink(record.LinkTCP) || res.UsesLink(record.LinkVerbs) {
 		res.Notes, res.Gaps = append(res.Notes, b.notes...), b.gaps
 	}
 	if c.scope != record.PairScope {
 		res.Gaps = res.Gaps.With(b.memoryGaps)
 	}
-	if res.Over(record.LinkTCP) {
+	if res.UsesLink(record.LinkTCP) {
 		res.Effective = mergeEffective(res.Effective, b.network)
 	}
 }

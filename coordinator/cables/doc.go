@@ -12,6 +12,4 @@
 // finds its GUID.
 //
 // Only FarEnds accesses the fabric itself: it reads the error counters of the switches for an acceptance.
-//
-// This package is not API.
 package cables

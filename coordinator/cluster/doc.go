@@ -1,8 +1,6 @@
 // Package cluster manages membership: gossip, the shared secret, mutual TLS and the choice of network addresses. It
 // knows nothing of jobs or results.
 //
-// This package is not API.
-//
 // # Several networks
 //
 // A member advertises the source address of its route to its seed. One without such a route follows the others

@@ -13,8 +13,6 @@
 //
 // A profile then raises the limits by design that it does not allow, excuses the ports that it does not ask for, and counts devices.
 // In saved output it counts only the GPUs (saved.go). An acceptance passes no node whose hardware remains in doubt (doubts.go).
-//
-// This package is not API.
 package fleet
 
 import (

@@ -2,8 +2,6 @@
 // Client starts a launch: one runner process on each node. A Session sends it commands, and a Job, a pure state
 // machine, finds the root cause of a failure. Package bench decides what a launch measures.
 //
-// This package is not API.
-//
 // # Many nodes
 //
 // These rules let a launch scale to thousands of nodes:

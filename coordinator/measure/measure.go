@@ -3,8 +3,6 @@
 //
 // Each command has one entry point: Run, Link, Pairs, Accept, Sweep, Watch and Selftest. They return partial results
 // along with an error. Flags and display belong in cmd/busbw; measuring one case belongs in package bench.
-//
-// This package is not API.
 package measure
 
 import (

@@ -43,6 +43,4 @@
 // Had n4 been as slow as n5 with the first four, their own pair would decide. At 30, both fail. At 48, they form a group: the culprit
 // is the uplink, and no node fails. If the slow pairs then gave 30, 41 and 35 alone, for over a minute, the finding would be
 // other traffic, and all six nodes unverified.
-//
-// This package is not API.
 package pairs

@@ -41,7 +41,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 		if t.Nodes == nil {
 			t.history = isHistory(&r)
 			t.Nodes = uniqueNames(r.Hosts)
-			t.OneMachine = r.OneMachine && !r.Over(record.LinkVerbs)
+			t.OneMachine = r.OneMachine && !r.UsesLink(record.LinkVerbs)
 		}
 		switch {
 		case len(r.Hosts) != len(t.Nodes):

@@ -45,6 +45,4 @@
 // A log of NCCL counts as a ring. A log over all GPUs of several nodes cannot separate NVLink from the network. Unless
 // there is also a run with one rank per node, both are modelled as one path, with the log's bandwidth per node. Logs of
 // this kind are skipped for alltoall, gather, scatter and sendrecv.
-//
-// This package is not API.
 package plan

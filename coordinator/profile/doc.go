@@ -25,6 +25,4 @@
 //	measurements.go  to collectives; nvls.go and domains.go have the limits that need NVLS or an NVLink domain
 //	portlimits.go    to pairs and their latency
 //	devices.go       to the tests of single devices
-//
-// This package is not API.
 package profile

@@ -31,7 +31,7 @@ func TestRates(t *testing.T) {
 		t.Fatalf("%q, want %q", got, want)
 	}
 	c := conclusion.Conclusion{Verdict: record.Pass, Speed: "all_reduce"}
-	if missed := c.Reached("site", found); !missed || c.Verdict != record.Fail ||
+	if missed := c.CheckProfile("site", found); !missed || c.Verdict != record.Fail ||
 		c.Speed != "all_reduce; MISSED profile site: b: all_reduce, intra, 1 MiB or more: 8.00 GB/s (64 Gb/s), expected at least 10 GB/s" {
 		t.Errorf("%t %+v", missed, c)
 	}

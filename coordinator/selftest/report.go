@@ -1,7 +1,5 @@
 // Package selftest holds the report of busbw selftest: the outcome of each layer, its text, and the archive for a bug
 // report. Package measure tries the layers.
-//
-// This package is not API.
 package selftest
 
 import (

@@ -4,6 +4,4 @@
 // Job scripts are parsed with mvdan.cc/sh, and never executed. The files shell_*.go follow a script's syntax tree to the
 // commands that start its job. Where the script does not decide a condition, they follow both branches. A value that
 // differs between them is undecided, as is one from a command or an unknown variable.
-//
-// This package is not API.
 package settings

@@ -1,8 +1,6 @@
 // Package slurm lets the tasks of a Slurm job step form one busbw cluster, so that "srun busbw run" needs no other setup.
 //
 // Every task is a worker, and all join at the step's first node. The first task also runs the command.
-//
-// This package is not API.
 package slurm
 
 import (

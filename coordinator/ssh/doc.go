@@ -12,6 +12,4 @@
 // The command then joins every worker by gossip, so no host is special. A worker's life depends on a launch.Lease and not on
 // its ssh connection, which may drop during a long soak. If the command's machine vanishes, sshd keeps its idle session until its
 // ClientAliveInterval or TCP ends it. Workers are started only once, so a host that reboots gets no new one.
-//
-// This package is not API.
 package ssh

@@ -7,6 +7,4 @@
 // A rule proposes its next step with a kind, and the list of [conclusion.StepKind] says which wins. For the first line, the order
 // of the rules matters, because the first failure stays the headline: wrong data and failed tests, then --min, the profile,
 // changes over time, and checks. An incomplete run never passes, and a pass names what it does not cover.
-//
-// This package is not API.
 package verdict

@@ -1,5 +1,3 @@
 // Package completion explains the status codes of failed RDMA work requests, for busbw's own errors and for NCCL's
 // log.
-//
-// This package is not API.
 package completion

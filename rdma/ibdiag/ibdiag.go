@@ -1,7 +1,5 @@
 // Package ibdiag parses the output of the InfiniBand fabric tools: links from iblinkinfo (also with -l) and
 // ibnetdiscover (also with -p), counters from ibqueryerrors, and findings from ibdiagnet. It does not use cgo.
-//
-// This package is not API.
 package ibdiag
 
 import (

@@ -1,8 +1,6 @@
 // Package atomicfile replaces files so that a reader finds the old content or the new one, whatever fails in between.
 // It decides which files busbw may replace or delete, and has the lock that keeps one command from replacing the file that
 // another is writing.
-//
-// This package is not API. Other programs use package reports.
 package atomicfile
 
 import (

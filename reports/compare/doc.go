@@ -3,6 +3,4 @@
 //
 // A change compares the medians of the launches' speeds. With an even number of launches, it differs from the ratio of the
 // times if the two middle launches lie far apart. For example, 78 and 154 µs give a time of 116 µs, but the speed of 104 µs.
-//
-// This package is not API. Other programs use package reports.
 package compare

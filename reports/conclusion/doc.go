@@ -1,5 +1,3 @@
 // Package conclusion turns results and findings into the few lines that end a command's output and begin a report:
 // validation, speed, limit, findings and the next step.
-//
-// This package is not API. Other programs use package reports.
 package conclusion

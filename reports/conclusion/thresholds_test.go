@@ -1,6 +1,7 @@
 package conclusion
 
 import (
+	"strings"
 	"testing"
 
 	"busbw/reports/record"
@@ -17,9 +18,9 @@ func TestWhatAMinimumAppliesTo(t *testing.T) {
 		link := linkTestAt("a", "b", 1)
 		link.Bytes, link.Seconds = 10e9, []float64{0.25} // exactly 40 GB/s
 		for minimum, want := range map[float64]bool{40: false, 40.01: true} {
-			var c, former Conclusion
+			var c Conclusion
 			results := []record.Result{r, link}
-			if c.CheckMinimum(results, minimum, "--min") != want || former.Against(results, minimum, "--min") != want || c != former {
+			if c.CheckMinimum(results, minimum, "--min") != want {
 				t.Errorf("beside %s, a minimum of %g: %+v", name, minimum, c)
 			}
 		}
@@ -46,9 +47,8 @@ func TestProfileNamesItsFirstFinding(t *testing.T) {
 	} {
 		got := Conclusion{Verdict: c.before}
 		got.Propose(StepStraggler, "own")
-		former := got
-		same := got.CheckProfile("p", findingsOfNodes(c.findings)) == former.Reached("p", findingsOfNodes(c.findings))
-		if got.Verdict != c.after || numbersIn(got.Speed) != c.numbers || got.Next != c.next || !same || got != former {
+		missed := got.CheckProfile("p", findingsOfNodes(c.findings))
+		if got.Verdict != c.after || numbersIn(got.Speed) != c.numbers || got.Next != c.next || missed != strings.Contains(c.findings, "=fail") {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

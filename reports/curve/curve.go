@@ -1,7 +1,5 @@
 // Package curve finds irregularities in a sweep of message sizes: warm-up, dips, a lasting drop, a size that takes longer
 // than the next, and a placement that is much slower than the other. It has all thresholds for these, and takes plain numbers.
-//
-// This package is not API. Other programs use package reports.
 package curve
 
 import "math"

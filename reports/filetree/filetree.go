@@ -1,7 +1,5 @@
 // Package filetree holds a bounded tree of directories, files and symbolic links, in which a worker sends the recording of
 // its node. Whatever a worker sends, a Tree can be unpacked without touching or pointing to anything outside its directory.
-//
-// This package is not API.
 package filetree
 
 import (

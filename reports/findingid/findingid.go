@@ -5,8 +5,6 @@
 // "go test ./reports/findingid -update".
 //
 // The constants are untyped because record.Finding.ID is a string.
-//
-// This package is not API. Other programs use package reports.
 package findingid
 
 // RDMA ports and the fabric.

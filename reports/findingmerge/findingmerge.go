@@ -4,8 +4,6 @@
 // Two findings have the same cause if their id and verdict are equal, and their texts differ only in words that
 // contain digits: device names, addresses and values. Merging affects only presentation. Verdicts and
 // machine-readable formats use the original findings.
-//
-// This package is not API. Other programs use package reports.
 package findingmerge
 
 import (

@@ -1,5 +1,3 @@
 // Package fmtutil has what all writers of reports share: the names and tables of output formats, and the encoding of
 // CSV and Markdown cells. The writers of results are in package render.
-//
-// This package is not API. Other programs use package reports.
 package fmtutil

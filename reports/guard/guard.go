@@ -1,6 +1,4 @@
 // Package guard keeps a bug in one stage of evaluation from losing the measurements.
-//
-// This package is not API. Other programs use package reports.
 package guard
 
 import (

@@ -11,8 +11,6 @@
 //     a header is a truncated test, not a hang.
 //   - The two ends of one perftest count once. If they have the same address, it is a loopback test, with scope
 //     "intra".
-//
-// This package is not API. Other programs use package reports.
 package imports
 
 import (

@@ -7,8 +7,6 @@
 //   - A link to a directory is named and not followed, because a copy of a machine can point into the live /sys.
 //   - An input that cannot be opened is an error.
 //   - A warning names what is left out.
-//
-// This package is not API.
 package inputs
 
 import (

@@ -2,6 +2,4 @@
 // patterns. Compiling them all would dominate busbw's start-up time, and every launch starts a process.
 //
 // The methods first apply a prefilter, which rejects most lines that cannot match.
-//
-// This package is not API. Other programs use package reports.
 package lazyregexp

@@ -5,8 +5,6 @@
 // points recognize the same prefixes and differ in how they resolve this. [Cut] leaves it to the caller. [Strip] works
 // on a stream and asks the caller about the rest of the line. [StripAll] has the whole text and removes a prefix that
 // nearly all lines carry.
-//
-// This package is not API. Other programs use package reports.
 package lineprefix
 
 import (

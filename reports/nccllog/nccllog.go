@@ -3,8 +3,6 @@
 // [Log] collects what a log shows about a job. [Diagnose] looks a line up in the table of causes, which also covers
 // launchers, drivers and RDMA libraries. [HarmfulSetting] knows the variables that disable a fast path.
 // busbw import, busbw check and the NCCL engine all use this package, so they explain a line in the same way.
-//
-// This package is not API. Other programs use package reports.
 package nccllog
 
 import (

@@ -1,7 +1,5 @@
 // Package nodename decides whether two names are the same node. Case is ignored, a name may lack its domain or the end of it,
 // and a node also answers to its own host name.
-//
-// This package is not API.
 package nodename
 
 import (

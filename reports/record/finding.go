@@ -48,10 +48,9 @@ type Finding struct {
 	Measured Measured `json:"-"` // for the table of nodes; zero unless a rate or latency was measured
 
 	// These shorten the summaries of the command that made the finding. They are not stored.
-	BareWant  string   `json:"-"` // Want without its source; "" if it names none
-	Basis     string   `json:"-"` // of a limit that is a share, without the arithmetic: "77 % of NVLink, less latency"
-	WholeNode bool     `json:"-"` // Deprecated: it is never set.
-	Nodes     []string `json:"-"` // if it is about several nodes together
+	BareWant string   `json:"-"` // Want without its source; "" if it names none
+	Basis    string   `json:"-"` // of a limit that is a share, without the arithmetic: "77 % of NVLink, less latency"
+	Nodes    []string `json:"-"` // if it is about several nodes together
 
 	// Excuse says why a missed limit proves no fault. Such a finding is a warning, but its results do not pass.
 	Excuse    string `json:"-"`

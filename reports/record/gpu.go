@@ -52,8 +52,7 @@ type GPU struct {
 	UtilisationPct *int       `json:"utilisation_pct,omitempty"`
 	ProcessIDs     []int      `json:"process_ids,omitzero"` // compute processes; empty if there are none
 	MIG            *bool      `json:"mig,omitempty"`
-	DMABuf         *bool      `json:"dma_buf,omitempty"` // Deprecated: it is never set.
-	Absent         []string   `json:"absent,omitempty"`  // "ecc: NVML says not supported"
+	Absent         []string   `json:"absent,omitempty"` // "ecc: NVML says not supported"
 
 	PowerLimitDefaultW *float64 `json:"power_limit_default_w,omitempty"`
 	SRAMExceeded       *bool    `json:"sram_threshold_exceeded,omitempty"` // more uncorrectable errors than NVIDIA allows
@@ -102,7 +101,7 @@ func RecoveryOf(number uint64) Recovery {
 }
 
 // Vendor is the manufacturer of a GPU.
-type Vendor = string
+type Vendor string
 
 // Supported vendors.
 const (
@@ -111,7 +110,7 @@ const (
 )
 
 // Throttle is a reason for reduced GPU clocks.
-type Throttle = string
+type Throttle string
 
 // Throttle reasons of NVIDIA's driver (nvml.h, nvmlClocksThrottleReasons).
 const (
@@ -143,7 +142,7 @@ type NVLink struct {
 }
 
 // LinkEnd is the kind of device at the far end of an NVLink.
-type LinkEnd = string
+type LinkEnd string
 
 // Values of LinkEnd.
 const (
@@ -168,7 +167,7 @@ type Fabric struct {
 }
 
 // FabricState is the progress of a GPU's registration.
-type FabricState = string
+type FabricState string
 
 // Values of FabricState (nvml.h, nvmlGpuFabricState_t).
 const (
@@ -179,7 +178,7 @@ const (
 )
 
 // FabricStatus is FabricOK or the driver's error text.
-type FabricStatus = string
+type FabricStatus string
 
 // FabricOK is the status of a registration that succeeded.
 const FabricOK FabricStatus = "ok"

@@ -3,8 +3,6 @@
 // A cell is a measurement, or the median of repeats of the same test. Tests that differ in a recorded setting, in their engine or in
 // their hardware get a table each; traits.go lists what counts. Wrong data in any repeat takes the cell's bandwidth away.
 // A log records only the settings that it prints, so logs that differ in another setting count as repeats.
-//
-// This package is not API.
 package scaling
 
 import (

@@ -1,7 +1,5 @@
 // Package sizerange decides which of two curves is faster for small, medium and large messages. It is the one judge for
 // comparisons, sweeps and the algorithms of a run, and takes plain numbers. Swapping the curves mirrors every result.
-//
-// This package is not API. Other programs use package reports.
 package sizerange
 
 import (

@@ -1,5 +1,3 @@
 // Package store reads and writes results files (JSON lines, optionally zstd) and manages the directories that hold
 // them: listing, lookup, pruning and archiving.
-//
-// This package is not API. Other programs use package reports.
 package store

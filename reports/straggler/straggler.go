@@ -6,8 +6,6 @@
 //
 // The package holds the thresholds and the comparison. Package coordinator/pairs uses them to find which part of a
 // fabric explains the slow pairs, and coordinator/drift to find when a part became slow.
-//
-// This package is not API. Other programs use package reports.
 package straggler
 
 import (

@@ -7,6 +7,4 @@
 // No-break and wide spaces become plain blanks, except in JSON.
 //
 // The code pages are Windows-1252, 437, 850 and Mac Roman, and for Cyrillic Windows-1251, KOI8-R, 866, Mac Cyrillic and ISO 8859-5.
-//
-// This package is not API. Other programs use package reports.
 package textio

@@ -1,6 +1,4 @@
 // Package workload describes what a job communicates: how often it calls each operation with each type, size and group.
-//
-// This package is not API.
 package workload
 
 import (

@@ -43,6 +43,4 @@
 //   - four ConnectX-7 ports at 100 Gb/s have consecutive GUIDs, or without GUIDs stand beside eight faster ports: they manage a
 //     B200's NVSwitches, so their rate is n/a, and they do not count as working network ports.
 //   - the default IOMMU domain is "Translated": warn only if a device then joins an IOMMU group.
-//
-// This package is not API.
 package capture

@@ -2,8 +2,6 @@
 // and kernels. The driver is loaded at run time, so neither a build nor a machine without GPUs needs CUDA. GPU
 // inventory and health come from worker/nvml.
 //
-// This package is not API.
-//
 // # Pieces and slots
 //
 // GPUs with peer access to each other form an island. A [Link] carries spans between islands in pieces of an eighth of

@@ -7,12 +7,21 @@ import (
 	"busbw/reports/record"
 )
 
+// throttleReasons splits a list at its blanks. An empty list is not nil, which would mean that the GPU reports none.
+func throttleReasons(list record.Throttle) []record.Throttle {
+	reasons := []record.Throttle{}
+	for r := range strings.FieldsSeq(string(list)) {
+		reasons = append(reasons, record.Throttle(r))
+	}
+	return reasons
+}
+
 func TestDrawingADesktopIsNoLoad(t *testing.T) {
 	const card, module, unknown = "NVIDIA GeForce RTX 5090", "NVIDIA H100 80GB HBM3", 0
 	for _, c := range []struct {
 		name         string
 		percent, mhz int
-		throttle     string
+		throttle     record.Throttle
 		want         bool
 	}{
 		{card, 31, 210, record.ThrottleIdle, false},
@@ -29,7 +38,7 @@ func TestDrawingADesktopIsNoLoad(t *testing.T) {
 		{card, 31, unknown, record.ThrottleIdle, false},
 		{module, 31, 210, "", true},
 	} {
-		g := record.GPU{Name: c.name, UtilisationPct: &c.percent, ClockMaxMHz: new(3000), Throttle: strings.Fields(c.throttle)}
+		g := record.GPU{Name: c.name, UtilisationPct: &c.percent, ClockMaxMHz: new(3000), Throttle: throttleReasons(c.throttle)}
 		if c.mhz != unknown {
 			g.ClockMHz = &c.mhz
 		}
@@ -42,9 +51,10 @@ func TestDrawingADesktopIsNoLoad(t *testing.T) {
 func TestGPUUnderLoad(t *testing.T) {
 	const desktop, server = "NVIDIA RTX A6000", "NVIDIA L40S"
 	for _, c := range []struct {
-		name           string
-		celsius, mhz   int
-		throttle, want string // the verdicts on throttling, clock and temperature
+		name         string
+		celsius, mhz int
+		throttle     record.Throttle
+		want         string // the verdicts on throttling, clock and temperature
 	}{
 		{server, 84, 1500, "", "pass pass pass"},
 		{server, 85, 1499, "", "pass warn warn"},
@@ -64,7 +74,7 @@ func TestGPUUnderLoad(t *testing.T) {
 		{desktop, 84, 1800, record.ThrottleHeat + " " + record.ThrottleHardwareHeat, "fail pass pass"},
 	} {
 		found := GPUUnderLoad(record.GPU{Name: c.name, UtilisationPct: new(100), TemperatureC: &c.celsius,
-			ClockMHz: &c.mhz, ClockMaxMHz: new(2000), Throttle: strings.Fields(c.throttle), ProcessIDs: []int{7}})
+			ClockMHz: &c.mhz, ClockMaxMHz: new(2000), Throttle: throttleReasons(c.throttle), ProcessIDs: []int{7}})
 		var got []string
 		for _, f := range found {
 			got = append(got, string(f.Verdict))

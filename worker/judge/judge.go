@@ -3,8 +3,6 @@
 //
 // The rules are pure functions. They apply equally to facts from a live node (package check) and from saved output
 // of other programs (package capture). A missing fact yields the verdict unknown, never pass.
-//
-// This package is not API.
 package judge
 
 import (

@@ -1,8 +1,6 @@
 // Package node represents a machine as a value: its file system and its GPUs. It also has the helpers that the
 // agent, the runner and the checks share. It does not judge.
 //
-// This package is not API.
-//
 // # A machine is a value
 //
 // Checks and topology see a Node: an fs.FS at the root of a machine, and its GPUs as plain structs. A copy of

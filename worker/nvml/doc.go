@@ -1,7 +1,5 @@
 // Package nvml queries this machine's GPUs through the NVIDIA Management Library, which it loads at run time. A
 // value that the library, the driver or a GPU does not report is listed as absent, never set to 0.
-//
-// This package is not API.
 package nvml
 
 import "errors"

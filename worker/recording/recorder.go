@@ -3,8 +3,6 @@
 //
 // Below sys, links and listings are recorded as they are. Elsewhere a link is replaced by what it points to, because its
 // target may name a user or a process.
-//
-// This package is not API.
 package recording
 
 import (

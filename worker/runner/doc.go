@@ -1,8 +1,6 @@
 // Package runner is the process that holds a node's ranks for one launch. It reads commands from standard input and
 // writes events to standard output. Package agent starts it, and handles gossip and HTTPS.
 //
-// This package is not API.
-//
 // # Ranks
 //
 // On the native engine, each rank is a thread of the runner.

@@ -2,8 +2,6 @@
 // sockets. It also finds anomalies in a topology, and parses the output of nvidia-smi topo -m.
 //
 // It reads only an fs.FS and plain values, so it works equally on a copy of a machine's /sys.
-//
-// This package is not API.
 package topo
 
 import (

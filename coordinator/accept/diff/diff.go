@@ -1,7 +1,5 @@
 // Package diff compares two stored acceptances, as before and after an upgrade: their set-up, the rows of their screens, and the
 // statuses of their nodes. Each acceptance is one sample, so nothing here is a test of significance.
-//
-// This package is not API.
 package diff
 
 import (

@@ -4,8 +4,6 @@
 //
 // [Files] is the entry point of busbw pairs --from. Package pairs judges the tables.
 //
-// This package is not API.
-//
 // # Tables
 //
 // docs/reference/inputs.md has the main column names and rules. In addition:

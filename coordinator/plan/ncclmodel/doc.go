@@ -4,8 +4,6 @@
 // [System.Estimate] times that choice with constants fitted to published measurements. [System.Predict] adds an
 // interval from the errors on clusters that were left out of the fit. docs/evidence/accuracy.md has those errors.
 //
-// This package is not API.
-//
 // # The model
 //
 // The model first finds the algorithm and protocol that NCCL 2.30 picks, from NCCL's own latencies and bandwidths. It

@@ -1,6 +1,4 @@
 // Package gloo parses the tables of gloo's benchmark, in both of their layouts.
-//
-// This package is not API. Other programs use package reports.
 package gloo
 
 import (

@@ -1,6 +1,4 @@
 // Package inspector parses the JSON dumps that NCCL Inspector (NCCL's ext-profiler/inspector) writes during a job.
-//
-// This package is not API. Other programs use package reports.
 package inspector
 
 import (

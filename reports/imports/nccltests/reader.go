@@ -3,8 +3,6 @@
 // A [Reader] collects the lines of one process in a block. When the block ends, it is split into runs, because a
 // launcher may have interleaved several. What the text does not name, such as the operation or the number of ranks, is
 // inferred from the numbers.
-//
-// This package is not API. Other programs use package reports.
 package nccltests
 
 import (

@@ -1,6 +1,4 @@
 // Package osu parses the tables of the OSU micro-benchmarks, versions 3 to 7.
-//
-// This package is not API. Other programs use package reports.
 package osu
 
 import (

@@ -1,7 +1,5 @@
 // Package parser defines what the parsers of all imported tools share: the [Reader] interface that they implement,
 // and the [Sink] that receives their results. Parsers report what a text contains; they do not decide who is slow.
-//
-// This package is not API. Other programs use package reports.
 package parser
 
 import (

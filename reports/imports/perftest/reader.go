@@ -1,6 +1,4 @@
 // Package perftest parses the text and JSON output of linux-rdma's perftest: ib_write_bw, ib_send_lat and the others.
-//
-// This package is not API. Other programs use package reports.
 package perftest
 
 import (

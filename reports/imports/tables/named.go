@@ -1,7 +1,5 @@
 // Package tables parses results in generic tables: CSV and Markdown with named columns, including busbw's own,
 // and tables that a person typed.
-//
-// This package is not API. Other programs use package reports.
 package tables
 
 import (

@@ -1,6 +1,4 @@
 // Package token parses the pieces that the output of all benchmarks is made of: fields, printed numbers and JSON objects.
-//
-// This package is not API. Other programs use package reports.
 package token
 
 import (

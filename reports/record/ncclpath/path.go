@@ -2,8 +2,6 @@
 //
 // Since 2.22, NCCL connects an algorithm when it first uses it. NVLS then logs no channel, and NVLSTree only those of the
 // network (src/transport/nvls.cc). So a channel that is missing proves nothing.
-//
-// This package is not API.
 package ncclpath
 
 import (

@@ -5,6 +5,4 @@
 //   - The row "port ALL" counts only for counters that no port of the switch shows.
 //   - Readings of "perfquery" are compared if they have the same LIDs. Those of sysfs, "rdma statistic" and "ethtool
 //     -S" are compared within a node.
-//
-// This package is not API.
 package ib

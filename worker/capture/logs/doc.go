@@ -7,6 +7,4 @@
 //
 // A job that never finished connecting leaves its nodes unverified, as does an unknown error that ended it. After an error that
 // belongs to no node, such as an unlabeled timeout of PyTorch's watchdog, no node passes. After a lost peer, neither end does.
-//
-// This package is not API.
 package logs

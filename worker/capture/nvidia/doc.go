@@ -1,4 +1,2 @@
 // Package nvidia checks saved output of nvidia-smi and dcgmi: GPUs, their memory, NVLinks, NVSwitches and topology.
-//
-// This package is not API.
 package nvidia

@@ -1,6 +1,4 @@
 // Package pci checks PCIe links, transfer sizes and ACS in saved output of lspci and in saved sysfs files.
-//
-// This package is not API.
 package pci
 
 import (

@@ -1,8 +1,6 @@
 // Package section splits captured text into one section per node, and has the helpers that all parsers of captures
 // share. The hosts in NCCL's lines name nodes first; then line prefixes, banners, prompts, and headings that are host names.
 // Other headings name nodes if the same devices repeat below them.
-//
-// This package is not API.
 package section
 
 import (

@@ -1,7 +1,5 @@
 // Package sudo reads the inputs of the checks that need root. It runs two fixed commands of the system, and never busbw, which
 // the user could replace. Administrators allow these commands by name, so keep them as SECURITY.md states them.
-//
-// This package is not API.
 package sudo
 
 import (

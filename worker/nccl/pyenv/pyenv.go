@@ -2,8 +2,6 @@
 //
 // The search runs no program, and never looks in the working directory. It depends only on variables that a runner
 // inherits from its worker, and that no job can set.
-//
-// This package is not API.
 package pyenv
 
 import (

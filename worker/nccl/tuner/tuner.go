@@ -1,6 +1,4 @@
 // Package tuner locates busbw's NCCL tuner plugin. The plugin itself is tuner.c, which build.sh compiles.
-//
-// This package is not API.
 package tuner
 
 import (
