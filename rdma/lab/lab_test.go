@@ -149,7 +149,7 @@ func TestMachines(t *testing.T) {
 		{"queue pairs differ", "NCCL_IB_QPS_PER_CONNECTION=3 " + hold, hold, "NCCL_IB_QPS_PER_CONNECTION differs"},
 		{"no such device", "NCCL_IB_HCA=mlx5 ./node -id 1 hold", "true", "no RDMA port to use: [rxe0:1: not in NCCL_IB_HCA]"},
 		{"killed peer", hold, began + "kill -9 $!", "no sign of life|transport retry counter exceeded|remote operation error"},
-		{"link down", hold, began + "ip link set eth0 down; wait", "no sign of life|transport retry counter exceeded"},
+		{"link down", hold, began + "ip link set eth0 down; until grep FAILED h; do sleep 1; done", "no sign of life|transport retry counter exceeded"},
 		{"port down", "ip link set eth0 down; ./node -id 1 hold", "true", "no RDMA port to use: [rxe0:1: down, disabled: no cable"},
 	}
 	for _, f := range faults {

@@ -7,6 +7,10 @@ import (
 	"time"
 )
 
+// meetTimeout is how long a process waits for the others. After a fault, the previous process of a machine can take 50 s to exit,
+// because Soft-RoCE waits for the packets of its queue pairs.
+const meetTimeout = 2 * time.Minute
+
 // rendezvous exchanges connection data between the processes over TCP.
 type rendezvous struct {
 	id    int
@@ -28,7 +32,7 @@ func meet(o *options) (*rendezvous, error) {
 	}
 	if o.id > 1 {
 		m.peers = m.peers[:1]
-		for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+		for end := time.Now().Add(meetTimeout); ; time.Sleep(50 * time.Millisecond) {
 			c, err := net.Dial("tcp", o.hub)
 			if err == nil {
 				m.peers[0] = newConn(c)
@@ -48,7 +52,7 @@ func meet(o *options) (*rendezvous, error) {
 		return nil, err
 	}
 	defer l.Close()
-	if err := l.(*net.TCPListener).SetDeadline(time.Now().Add(time.Minute)); err != nil {
+	if err := l.(*net.TCPListener).SetDeadline(time.Now().Add(meetTimeout)); err != nil {
 		return nil, err
 	}
 	for range o.nodes - 1 {
