@@ -25,7 +25,8 @@ type Holdout struct {
 	Inside            int       // number of measured times within the predicted range
 	Uncertainty       []float64 // relative half-width of each measured median's confidence interval
 	ErrorsByScope     map[string][]float64
-	Table             string // the title of the fitted table, if there are Alternatives
+	Skipped           []string // the kinds of results that were neither fitted nor predicted
+	Table             string   // the title of the fitted table, if there are Alternatives
 	Alternatives      []Alternative
 }
 
@@ -52,6 +53,7 @@ func (q *Request) Check() (Holdout, error) {
 	} else {
 		h, err = crossValidate(s)
 	}
+	h.Skipped = s.skipped
 	h.Table, h.Alternatives = q.alternatives(s, engine)
 	return h, err
 }
@@ -157,6 +159,9 @@ func (h Holdout) Write(w io.Writer) error {
 		return err
 	}
 	fmt.Fprintf(w, "fitted %d results (%s) and predicted the other %d\n", h.Fitted, h.How, h.Predicted)
+	for _, kind := range h.Skipped {
+		fmt.Fprintln(w, "skipped:", kind)
+	}
 	var rows [][]string
 	row := func(name string, off []float64) {
 		sorted := slices.Sorted(slices.Values(off))

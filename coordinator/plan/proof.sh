@@ -26,8 +26,8 @@ measure() { # measure NAME ARG… runs busbw run with the arguments
   "$busbw" run "$@" --output "$out/$name.jsonl.zst" >/dev/null 2>"$out/$name.log" || { cat "$out/$name.log" >&2; exit 1; }
 }
 for n in $ranks; do
-  measure "memory-$n" --local "1x$n" --scope intra --op all_reduce,broadcast,all_gather --algo ring,direct,tree,chain,halving -b 8 -e 16M -f 4 --time 40ms
-  measure "tcp-$n" --local "${n}x1" --scope cross --op all_reduce,broadcast,all_gather --algo ring,direct,tree,chain,halving -b 8 -e 4M -f 4 --time 40ms
+  measure "memory-$n" --local "1x$n" --scope intra --op all_reduce,all_gather --algo ring,direct,tree,halving -b 8 -e 16M -f 4 --time 40ms
+  measure "tcp-$n" --local "${n}x1" --scope cross --op all_reduce,all_gather --algo ring,direct,tree,halving -b 8 -e 4M -f 4 --time 40ms
 done
 if [ "$(id -u)" = 0 ]; then
   echo "measuring shaped links" >&2

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 
 	"busbw/collectives/schedule"
@@ -85,6 +86,21 @@ func TestMeasuredOps(t *testing.T) {
 		}
 		if got := q.MeasuredOps(); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(c.want))) {
 			t.Errorf("logs of %v: %v, expected %v", c.logs, got, c.want)
+		}
+	}
+}
+
+func TestCheckSaysThatItSkipsRootedOperations(t *testing.T) {
+	own := loggedSeries(rand.New(rand.NewPCG(1, 0)), "own", 80, 2, 4)
+	for _, rooted := range [][]record.Result{nil, overlappedSeries(schedule.Broadcast, 2, 4)} {
+		q := Request{Like: slices.Concat(own, rooted), Ops: []schedule.Op{schedule.AllReduce}}
+		h, err := q.Check()
+		var out strings.Builder
+		if err := errors.Join(err, h.Write(&out)); err != nil {
+			t.Fatal(err)
+		}
+		if says := strings.Contains(out.String(), "skipped: "+rootedSkipped); says != (rooted != nil) || h.Fitted != 3 || h.Predicted != 3 {
+			t.Errorf("with %d of all_reduce and %d of broadcast:\n%s", len(own), len(rooted), &out)
 		}
 	}
 }
