@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"busbw/reports/sliceutil"
 )
 
 // grid arranges ranks by node, with the same number on each. Ranks with the same local index form a rail: in a
@@ -28,11 +26,14 @@ func ranksByNode(p Params) (of [][]int32) {
 		nodes = make([]int, p.Ranks)
 	}
 	if slices.IsSorted(nodes) { // as usual; the map would be most of the time that a large schedule takes to build
-		ranks := make([]int32, len(nodes))
+		ranks, first := make([]int32, len(nodes)), 0
 		for r := range ranks {
 			ranks[r] = int32(r)
+			if end := r + 1; end == len(nodes) || nodes[end] != nodes[r] {
+				of, first = append(of, ranks[first:end:end]), end
+			}
 		}
-		return sliceutil.Runs(ranks, func(a, b int32) bool { return nodes[a] == nodes[b] })
+		return of
 	}
 	index := map[int]int{} // node number → row
 	for r, node := range nodes {
