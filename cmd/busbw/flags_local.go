@@ -44,7 +44,7 @@ func (f *caseFlags) fitLocalToNCCL(ctx context.Context, fl *pflag.FlagSet, place
 // shape if the user's flags need it.
 func (f *runFlags) fitTrialToGPUs(fl *pflag.FlagSet, list node.GPUList) {
 	gpus := list.Count(topo.Usable)
-	chosen := fl.Changed("local") || f.splitRule != record.SplitRule{} || f.resumesTrial()
+	chosen := fl.Changed("local") || f.splitRule != record.SplitRule{}
 	wouldShare := (gpus == 2 || gpus == 3) && f.memory != record.MemoryHost && node.WhyNoKernels(list.Devices) == ""
 	names := func(scope string) bool { return f.NamesScopes && slices.Contains(f.scopes, scope) }
 	needsBothScopes := names(record.CrossScope) && names(record.IntraScope)
@@ -58,12 +58,6 @@ func (f *runFlags) fitTrialToGPUs(fl *pflag.FlagSet, list node.GPUList) {
 	if f.checkPlacement(f.Request) != nil { // as with a root of 3
 		f.local = trialShape
 	}
-}
-
-// resumesTrial reports whether the run continues one of trialShape, which earlier releases used on any number of GPUs.
-func (f *runFlags) resumesTrial() bool {
-	first := f.firstResumed()
-	return first != nil && first.Nodes == 2 && first.TotalRanks() == 4
 }
 
 // firstResumed returns the first record of the run that is resumed on this machine, or nil.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -33,7 +34,7 @@ import (
 	"busbw/reports/store"
 )
 
-// TestFilesOfReleases opens and resumes the files that earlier releases wrote.
+// TestFilesOfReleases opens the files that earlier releases wrote, and resumes those that it may.
 // testdata/releases/README.md lists the commands that made them.
 func TestFilesOfReleases(t *testing.T) {
 	t.Parallel()
@@ -69,7 +70,7 @@ func TestFilesOfReleases(t *testing.T) {
 		for name, check := range checks {
 			t.Run(release+"/"+name, func(t *testing.T) {
 				launches := slices.Contains([]string{"interrupted run", "sweep", "watch history", "node statuses"}, name)
-				if isQuick := release == newest || release == oldest && !launches; testing.Short() && !isQuick {
+				if testing.Short() && release != newest && release != oldest {
 					t.Skip("-short resumes the newest release, and opens the oldest")
 				}
 				if !launches {
@@ -162,10 +163,57 @@ func checkStoredResults(t *testing.T, f releaseFiles) {
 	}
 }
 
+// isResumable reports whether the release measured as this one does.
+func (f releaseFiles) isResumable() bool { return f.release == "669074dd" }
+
+// checkRefused fails unless a command that resumes name is refused with the name of its release, no file changes, and no reader
+// proposes such a command.
+func (f releaseFiles) checkRefused(t *testing.T, args, name string) {
+	t.Helper()
+	output := func(args string) (status int, text string) {
+		cmd, out, errs := clitest.Command(t, strings.Fields(args)...)
+		cmd.Dir = f.dir
+		return clitest.ExitCode(cmd.Run()), out.String() + errs.String()
+	}
+	before := f.contents(t)
+	if status, text := output(args); status != exitUsage || !strings.Contains(text, f.release) {
+		t.Errorf("busbw %s: exit %d, want %d and the release\n%s", args, status, exitUsage, text)
+	}
+	if !maps.Equal(f.contents(t), before) {
+		t.Errorf("busbw %s changed the files", args)
+	}
+	for _, reader := range []string{"report ", "results show "} {
+		if _, text := output(reader + name); strings.Contains(text, "--resume") || !strings.Contains(text, "1 of ") {
+			t.Errorf("busbw %s%s should count what is stored, and propose no --resume:\n%s", reader, name, text)
+		}
+	}
+}
+
+// contents returns the text of each file, by its path.
+func (f releaseFiles) contents(t *testing.T) map[string]string {
+	t.Helper()
+	texts := map[string]string{}
+	err := fs.WalkDir(os.DirFS(f.dir), ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			texts[name] = string(f.read(t, name))
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return texts
+}
+
 func checkStoredInterruptedRun(t *testing.T, f releaseFiles) {
 	const name = "interrupted.jsonl.zst"
 	stored := f.results(t, name, 1)[0]
 	const flags = "--local 1x2 --op all_reduce --scope intra --sizes 8,8M,16M -n 30 -w 2 --memory host"
+	if !f.isResumable() {
+		f.checkRefused(t, "run "+flags+" --resume "+name, name)
+		f.checkRefused(t, "run --profile auto --resume "+name, name)
+		return
+	}
 	f.run(t, exitOK, "run "+flags+" --resume "+name)
 	results := f.results(t, name, 3)
 	if !reflect.DeepEqual(results[0], stored) {
@@ -185,6 +233,11 @@ func checkStoredInterruptedRun(t *testing.T, f releaseFiles) {
 func checkStoredSweep(t *testing.T, f releaseFiles) {
 	const name = "sweep/02-ALGO=Tree.jsonl.zst"
 	stored := f.results(t, name, 1)[0]
+	if !f.isResumable() {
+		clitest.WriteFile(t, f.path("sweep/.busbw-lock"), "") // as a killed sweep leaves it
+		f.checkRefused(t, "sweep --resume sweep", "sweep")
+		return
+	}
 	var tuning compare.Tuning
 	if err := json.Unmarshal([]byte(f.run(t, exitOK, "sweep --resume sweep --format json")), &tuning); err != nil {
 		t.Fatal(err)

@@ -160,7 +160,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) (err error) {
 		f.ncclTable = render.NewNCCLTable(out, f.outputOptions())
 		f.Table = f.ncclTable
 	}
-	if f.Request.OnNCCL() && !f.resumesTrial() {
+	if f.Request.OnNCCL() {
 		f.fitLocalToNCCL(cmd.Context(), cmd.Flags(), &f.placeFlags)
 	}
 	if missing, err := f.missingOnMachine(cmd.Context()); missing != nil || err != nil {

@@ -204,14 +204,20 @@ func TestStoredSweepsGetSafeAdvice(t *testing.T) {
 		}
 	}
 
-	// The oldest sweeps still resume without a cluster.
-	clitest.WriteFile(t, "sweep/sweep.json", strings.Replace(manifest, `"confirms": true,`, "", 1))
-	s, err := sweeptest.Read("sweep")
-	if err == nil {
+	// A sweep of 0.3 is complete, and is shown without a cluster. One of 0.4 would have to measure its advice, and is refused.
+	for release, confirms := range map[string]string{"133c6168": "", "0.4.0+9bd7c39f": `"confirms": true,`} {
+		asStored := strings.NewReplacer(`"confirms": true,`, confirms, `"version": "`+version, `"version": "`+release)
+		clitest.WriteFile(t, "sweep/sweep.json", asStored.Replace(manifest))
+		s, err := sweeptest.Read("sweep")
+		if err != nil {
+			t.Fatal(err)
+		}
 		_, err = measure.Sweep(t.Context(), measure.Setup{}, measure.SweepOptions{Manifest: s.Manifest, Dir: s.Dir, Resume: true})
-	}
-	if err != nil {
-		t.Error(err)
+		var out strings.Builder
+		status := statusOf(showStored(&out, &out, "sweep", "table"))
+		if isComplete := confirms == ""; (err == nil) != isComplete || strings.Contains(out.String(), "--resume") != isComplete {
+			t.Errorf("%s: %v; its report exits with %d:\n%s", release, err, status, &out)
+		}
 	}
 }
 

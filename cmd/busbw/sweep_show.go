@@ -12,6 +12,7 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/fmtutil"
+	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
 	"busbw/reports/textfmt"
@@ -25,11 +26,6 @@ func judgeSweep(s *measure.SweepResult, margin float64) (*compare.Tuning, error)
 		t.Advice.Lines = tunerLines(filepath.Join(s.Dir, measure.TunerName))
 	}
 	return t, err
-}
-
-// awaitsConfirmation reports whether the launches that measure a sweep's advice are missing.
-func awaitsConfirmation(t *compare.Tuning) bool {
-	return t != nil && t.Advice != nil && t.Advice.Outcome == compare.Pending
 }
 
 const unconfirmedSweep = "the sweep has not yet measured its advice"
@@ -60,7 +56,7 @@ func judgeStoredSweep(stored *store.Output) (*measure.SweepResult, *compare.Tuni
 	}
 	if t != nil {
 		t.Incomplete = s.Unfinished()
-		if t.Incomplete == "" && awaitsConfirmation(t) && s.Manifest.Budget == "" {
+		if t.Incomplete == "" && t.AwaitsConfirmation() && s.Manifest.Budget == "" {
 			t.Incomplete = unconfirmedSweep
 		}
 	}
@@ -75,9 +71,14 @@ func showSweep(out, errs io.Writer, stored *store.Output, format string) (*concl
 	if err != nil {
 		return nil, err
 	}
+	isResumable := s.CheckResumable(t) == nil
 	if t != nil {
 		t.FollowUp, _ = new(clusterFlags).followUp(s, t)
-		if !stored.Lists(measure.NextMatrixName) {
+		switch {
+		case stored.Lists(measure.NextMatrixName):
+		case !isResumable:
+			t.FollowUp = ""
+		default:
 			t.FollowUp = "to get the sweep that could use it, run busbw sweep --resume " + textfmt.ShellQuote(dir)
 		}
 		if err := renderSweep(out, t, format); err != nil {
@@ -86,12 +87,15 @@ func showSweep(out, errs io.Writer, stored *store.Output, format string) (*concl
 	}
 	done, planned := s.Launches()
 	saved := fmt.Sprintf("%d of %s saved", done, textfmt.Count(planned, "launch"))
+	lacksOnlyFailed := !s.LacksLaunches() && !t.AwaitsConfirmation()
 	switch {
 	case measure.IsRunning(dir):
 		fmt.Fprintf(errs, "%s; the sweep is still running\n", saved)
-	case done < planned && s.Unfinished() == "" && s.Manifest.Budget == "" && !awaitsConfirmation(t):
+	case !isResumable:
+		fmt.Fprintf(errs, "%s; %v, so start a new sweep\n", saved, record.CheckMethod(s.Manifest.Version))
+	case done < planned && lacksOnlyFailed:
 		fmt.Fprintf(errs, "%s; the others belong to variants that failed twice\n", saved)
-	case done < planned || awaitsConfirmation(t):
+	case done < planned || t.AwaitsConfirmation():
 		fmt.Fprintf(errs, "%s; continue with busbw sweep --resume %s\n", saved, textfmt.ShellQuote(dir))
 	default:
 		fmt.Fprintf(errs, "all %s saved; busbw report --format detail %s lists them\n",
@@ -113,7 +117,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 	done, planned := s.Launches()
 	var c conclusion.Conclusion
 	if err == nil && t != nil {
-		if end != nil && awaitsConfirmation(t) && s.Unfinished() == "" {
+		if end != nil && t.AwaitsConfirmation() && s.Unfinished() == "" {
 			t.Incomplete = unconfirmedSweep
 		} else if end != nil {
 			t.Incomplete = fmt.Sprintf("the sweep ended after %d of %s", done, textfmt.Count(planned, "launch"))
@@ -132,7 +136,7 @@ func (f *sweepFlags) show(out, errs io.Writer, s *measure.SweepResult, margin fl
 		c.AddErrorCause(cause)
 		switch {
 		case end == nil && c.Step().Kind != conclusion.NoStep:
-		case end == nil && done >= planned && f.Budget == 0: // a resume would have nothing to do
+		case end == nil && done >= planned && f.Budget == 0, !s.CanMeasure(): // a resume would have nothing to do
 			c.Propose(conclusion.StepUndecided, "sweep again without --launches: busbw then runs as many as a verdict needs")
 		case errors.Is(end, measure.ErrCannotResume):
 			c.Propose(conclusion.StepCorrect, conclusion.NextCorrect)

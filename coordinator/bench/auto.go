@@ -109,7 +109,7 @@ func (b *Bench) resolveAuto(ctx context.Context, c Case) (Case, error) {
 func (b *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error) {
 	had := autoChoice{algorithm: c.algo}
 	l, ok := layoutOf(c.params)
-	if c.params.OnDevices = b.onDevices(); c.params.OnDevices {
+	if c.params.OnDevices = b.gpu; c.params.OnDevices {
 		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), l.Nodes == 1, c.candidates)
 	}
 	if l.Nodes > 1 && b.verbs == nil && !b.gpu {
@@ -120,7 +120,7 @@ func (b *Bench) chooseAlgorithm(ctx context.Context, c Case) (autoChoice, error)
 	if l.Nodes == 1 && b.severalIslands() { // traffic between islands is staged through host memory
 		had.algorithm = defaultAlgorithm(c.op, c.params, c.size(), false, c.candidates)
 	}
-	loopback := l.PerNode == 1 && b.machine.Shared == len(b.Nodes) && !b.onDevices()
+	loopback := l.PerNode == 1 && b.machine.Shared == len(b.Nodes) && !b.gpu
 	if !ok || l.Nodes == 1 || l.Ranks() == 2 || loopback || len(c.candidates) < 2 {
 		return had, nil // schedule.Auto has a measured table for these layouts
 	}
@@ -150,14 +150,11 @@ func (b *Bench) measuredLayout(c Case) (l schedule.Layout, ok bool) {
 	if l, ok = layoutOf(c.params); !ok || l.Nodes == 1 || b.Calibration.paths == nil {
 		return l, false
 	}
-	if l.OnDevices = b.onDevices(); l.OnDevices {
+	if l.OnDevices = b.gpu; l.OnDevices {
 		return b.Calibration.paths.layout(l, 0), true // a kernel combines while it reads
 	}
 	return b.Calibration.paths.layout(l, b.machine.Memory/3/float64(max(1, l.PerNode*b.machine.Shared))), true
 }
-
-// onDevices reports whether choices use the costs of GPUs.
-func (b *Bench) onDevices() bool { return b.gpu && !b.req.ReleasedSchedules }
 
 func choiceKey(scope, op string, bytes int64, ranks, nodes int, gpu bool) string {
 	return fmt.Sprintf("%s %s %d %d %d %t", scope, op, bytes, ranks, nodes, gpu)
@@ -249,7 +246,7 @@ func (b *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 			return nil, err
 		}
 	}
-	if b.onDevices() && !b.severalIslands() {
+	if b.gpu && !b.severalIslands() {
 		// Every sample ends with a wait for the GPU. Assume that this takes as long as the launch. A hop within a node
 		// has no such wait, because the streams wait for each other.
 		p.taskSeconds = min(all.tiny, cmp.Or(inside.tiny, all.tiny)) / 2

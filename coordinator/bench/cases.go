@@ -276,7 +276,7 @@ func (r *Request) casesOf(like Case) (cases []Case, notes []string, err error) {
 
 // piecesOf returns how many pieces the case's blocks have, in host or GPU memory.
 func (r *Request) piecesOf(c Case, gpu bool) int {
-	c.params.OnDevices = gpu && !r.ReleasedSchedules
+	c.params.OnDevices = gpu
 	return max(c.params.Channels, schedule.Pieces(c.op, c.algo, c.params, c.size(), r.chunkBytes(gpu)))
 }
 

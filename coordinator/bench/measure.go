@@ -270,7 +270,7 @@ func (b *Bench) NewResult(c Case) record.Result {
 		res.Engine, res.Algorithm, res.Config = c.engine(), c.engine(), record.Redact(b.req.NCCL)
 		res.Layout = cmp.Or(b.req.Layout, record.Processes)
 	} else {
-		res.Schedules = b.req.scheduleVersion()
+		res.Schedules = record.ScheduleVersion
 	}
 	if c.op.Blocked() {
 		res.Count /= int64(res.Ranks) // as nccl-tests counts them

@@ -32,15 +32,15 @@ func (b *Bench) nicsOf(group []int) (nics []int) {
 }
 
 // mayUseRails reports whether the rings and trees of a case may have a channel for each NIC.
-func (r *Request) mayUseRails(c Case) bool {
+func mayUseRails(c Case) bool {
 	l, even := layoutOf(c.params)
 	hasRails := even && l.Nodes > 1 && l.PerNode > 1
-	return hasRails && !c.unlike && !r.ReleasedSchedules
+	return hasRails && !c.unlike
 }
 
 // withEveryRail gives a case that must stay on its rails one for each rank of a node, until the NICs are known.
 func (r *Request) withEveryRail(c Case) Case {
-	if l, _ := layoutOf(c.params); r.mayUseRails(c) && r.crossRailForbidden(c) != nil {
+	if l, _ := layoutOf(c.params); mayUseRails(c) && r.crossRailForbidden(c) != nil {
 		c.params.Rails = launch.RankRange(0, min(l.PerNode, r.env().MaxCTAs))
 	}
 	return c
@@ -48,10 +48,10 @@ func (r *Request) withEveryRail(c Case) Case {
 
 // withRails gives a case a rail for each NIC, up to NCCL_MAX_CTAS: local ranks that share a NIC on no node.
 func (b *Bench) withRails(c Case) Case {
-	if c.params.Rails == nil && !c.nccl && !b.req.TreeOfRanks {
+	if c.params.Rails == nil && !c.nccl {
 		c.params.Rails = []int{0} // fits every group, whatever its nodes
 	}
-	if c.nccl || !b.req.mayUseRails(c) || b.opened == nil {
+	if c.nccl || !mayUseRails(c) || b.opened == nil {
 		return c
 	}
 	l, _ := layoutOf(c.params)
@@ -120,8 +120,6 @@ func (b *Bench) idleNICNotes(c Case, use *record.NICUse) []string {
 	_, even := layoutOf(c.params)
 	switch most := b.req.env().MaxCTAs; {
 	case !schedule.TakesRails(c.op, c.algo):
-	case b.req.ReleasedSchedules:
-		note += ", as in the release that began this run"
 	case !even || c.unlike:
 		note += ", because the nodes have different numbers of ranks"
 	case most < use.Available:

@@ -78,27 +78,22 @@ func TestChannelForEachNIC(t *testing.T) {
 func TestWhenOneRingRemains(t *testing.T) {
 	own := []int{0, 1, 2, 3}
 	for name, x := range map[string]struct {
-		nics   [][]int
-		stored []record.Result
-		rails  int
-		note   string
+		nics  [][]int
+		rails int
+		note  string
 	}{
-		"equal nodes":       {[][]int{own, own}, nil, 4, ""},
-		"a substitute port": {[][]int{own, {0, 1, 1, 3}}, nil, 3, "uses 3 of a node's 4 NICs"},
-		"unequal nodes":     {[][]int{own, own[:3]}, nil, 0, "different numbers of ranks"},
-		"resumed": {[][]int{own, own}, []record.Result{{Engine: record.NativeEngine, Schedules: record.ScheduleVersion}}, 4,
-			""},
-		"resumed release": {[][]int{own, own}, []record.Result{{Engine: record.NativeEngine}}, 0, "the release that began this run"},
+		"equal nodes":       {[][]int{own, own}, 4, ""},
+		"a substitute port": {[][]int{own, {0, 1, 1, 3}}, 3, "uses 3 of a node's 4 NICs"},
+		"unequal nodes":     {[][]int{own, own[:3]}, 0, "different numbers of ranks"},
 	} {
 		req := globalRequest(schedule.AllReduce, "ring", 64)
-		req.AdoptRelease(x.stored)
 		s, c := benchOnNICs(t, req, x.nics...)
 		r := analyzed(t, s, c)
 		notes := strings.Join(r.Notes, "")
 		if r.NICs.Rails != x.rails || !strings.Contains(notes, x.note) || x.note == "" && notes != "" {
 			t.Errorf("%s: %+v, notes %q", name, r.NICs, r.Notes)
 		}
-		if (r.Schedules == 0) != req.ReleasedSchedules {
+		if r.Schedules != record.ScheduleVersion {
 			t.Errorf("%s: schedule version %d", name, r.Schedules)
 		}
 	}

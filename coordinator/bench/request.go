@@ -45,9 +45,6 @@ type Request struct {
 	Aggregate          int // collectives per timed iteration
 	Checks             int // validation rounds per size; 0: none
 	Mode               string
-	WaitEach           bool              // wait for the GPU after each collective of an iteration; see AdoptRelease
-	TreeOfRanks        bool              // on one NIC, use the tree before record.ScheduleVersion 2
-	ReleasedSchedules  bool              // use the schedules before record.ScheduleVersion 1; see AdoptRelease
 	GraphLaunches      int               // -G: replays of a CUDA graph of the iterations; 0: no graph
 	Unalign            int               // -u: offset of the buffers, in elements
 	NullStream         bool              // -y: use CUDA's default stream

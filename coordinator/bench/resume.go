@@ -39,7 +39,7 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 	if had, have := first.LaunchedRanks(), launch.Ranks(nodes); had != have {
 		return fmt.Errorf("it was measured with %d ranks, and this cluster has %d", had, have)
 	}
-	r.AdoptRelease(kept)
+	r.AdoptStored(kept)
 	for _, engine := range settings.Engines() {
 		i := slices.IndexFunc(kept, func(k record.Result) bool { return k.Engine == engine || engine == record.NCCLEngine && k.OnNCCL() })
 		if i < 0 || !slices.Contains(r.Engines, engine) && (engine != record.NativeEngine || len(r.Engines) > 0) {
@@ -74,9 +74,6 @@ func (b *Bench) CheckSameSettings(kept []record.Result, cases []Case, varied []s
 
 func checkSameSettings(stored, now record.Result, varied []string) error {
 	names := comparedNames(&stored, &now)
-	if !stored.OnNCCL() {
-		stored.Config, now.Config = withDefaults(stored.Config), withDefaults(now.Config)
-	}
 	stored.Config, now.Config = record.Redact(stored.Config), record.Redact(now.Config) // of a secret, only its presence is known
 	for _, name := range names {
 		if slices.Contains(varied, name) {
@@ -101,13 +98,12 @@ func comparedNames(stored, now *record.Result) []string {
 	if stored.OnNCCL() {
 		names = slices.AppendSeq(slices.Collect(maps.Keys(stored.Config)), maps.Keys(now.Config))
 	}
-	omitsPlugins := stored.Predates(13) && !slices.ContainsFunc(slices.Collect(maps.Keys(stored.Config)), settings.IsPluginVariable)
 	slices.Sort(names)
 	return slices.DeleteFunc(names, func(name string) bool {
 		isForLogging := slices.Contains(settings.Reserved, name)
 		isOfOneJob := name == "NCCL_COMM_ID" || name == "NCCL_HOSTID"
 		lacksBuffSize := name == ncclenv.BuffSizeName && !stored.OnNCCL() && stored.Config[name] == ""
-		isUnknown := !stored.Records(name) || omitsPlugins && settings.IsPluginVariable(name) || lacksBuffSize
+		isUnknown := !stored.Records(name) || lacksBuffSize
 		return isForLogging || isOfOneJob || isUnknown
 	})
 }
@@ -122,55 +118,15 @@ func sourceText(stored, now *record.Result, name string) string {
 	return ""
 }
 
-// AdoptRelease continues stored results of an earlier release with its schedules and its timing. If it waited for the
-// GPU after every collective, its -z 0 goes on as -z 2.
-func (r *Request) AdoptRelease(kept []record.Result) {
+// AdoptStored continues stored results with their layout, their rows and their timing, which flags for the output can change.
+func (r *Request) AdoptStored(kept []record.Result) {
 	r.AdoptLayout(kept)
-	for _, k := range record.WithoutIncidents(kept) { // until 0.12, each iteration was timed and no row was empty
+	for _, k := range record.WithoutIncidents(kept) {
 		r.EmptyRows = k.EmptyRows
 		if queuesForMean(&k) {
 			r.TimesEach = !k.EndsOnly
 		}
 	}
-	if slices.ContainsFunc(kept, func(k record.Result) bool { return k.Memory == record.MemoryHost }) {
-		r.NamesGPUs = false // until 0.9, -g fell back to host memory
-	}
-	version := record.ScheduleVersion
-	for i := range kept {
-		if kept[i].Engine == record.NativeEngine {
-			version = min(version, kept[i].Schedules)
-		}
-	}
-	r.ReleasedSchedules, r.TreeOfRanks = version < 1, version < 2
-	if !slices.ContainsFunc(kept, func(k record.Result) bool { return k.GPUWait == record.WaitPerCollective }) {
-		return
-	}
-	r.WaitEach = true
-	if r.Mode == record.Pipelined {
-		r.Mode = record.Blocking
-	}
-}
-
-// scheduleVersion returns the version of the schedules that the request runs.
-func (r *Request) scheduleVersion() int {
-	switch {
-	case r.ReleasedSchedules:
-		return 0
-	case r.TreeOfRanks:
-		return 1
-	}
-	return record.ScheduleVersion
-}
-
-// withDefaults returns a native record's settings, with the default for each
-// setting that the record lacks because a later release added it.
-func withDefaults(config map[string]string) map[string]string {
-	values := map[string]string{}
-	for _, s := range ncclenv.All() {
-		values[s.Name] = s.Default
-	}
-	maps.Copy(values, config)
-	return values
 }
 
 // CheckSameCases returns an error if cases are not those of the interrupted run that stored the results. A complete

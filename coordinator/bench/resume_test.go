@@ -30,7 +30,7 @@ func TestResumable(t *testing.T) {
 
 // A run goes on only with the same settings, wherever they come from.
 func TestResumesUnderTheSameSettings(t *testing.T) {
-	const file, old = "/etc/nccl.conf", "busbw 0.12"
+	const file, old = "/etc/nccl.conf", "busbw 0.13"
 	type env = map[string]string
 	on := func(engine string, job env, defaults ...record.NodeSetting) record.Result {
 		r := record.Result{Engine: engine, Source: "busbw 0.14", Config: job, Hosts: []string{"a", "b"}, Defaults: defaults}
@@ -55,23 +55,20 @@ func TestResumesUnderTheSameSettings(t *testing.T) {
 		stored, now record.Result
 		want        string
 	}{
-		"the same file":         {nccl(nil, tree), nccl(nil, tree), ""},
-		"from shell to file":    {nccl(env{"NCCL_ALGO": "Tree"}), nccl(nil, tree), ""},
-		"another value":         {nccl(nil, tree), nccl(nil, set("NCCL_ALGO", "Ring")), `NCCL_ALGO="Tree", and now it is "Ring" (see ` + file},
-		"a new line":            {nccl(nil), nccl(nil, tree), `NCCL_ALGO="", and now it is "Tree"`},
-		"a line less":           {nccl(nil, tree), nccl(nil), `NCCL_ALGO="Tree", and now it is ""`},
-		"unset by the job":      {nccl(nil), nccl(env{"NCCL_ALGO": ""}), ""},
-		"on another node":       {nccl(nil, set("NCCL_IB_TC", "3", 0)), nccl(nil, set("NCCL_IB_TC", "3", 1)), `NCCL_IB_TC="3" on a`},
-		"on the same node":      {nccl(nil, set("NCCL_IB_TC", "3", 1)), nccl(nil, set("NCCL_IB_TC", "3", 1)), ""},
-		"with its log":          {nccl(nil), nccl(env{"NCCL_DEBUG": "INFO"}), ""},
-		"a new provider":        {nccl(nil), nccl(env{"FI_PROVIDER": "efa"}), `FI_PROVIDER=""`},
-		"older release on EFA":  {earlier(nccl(nil), nil), nccl(env{"FI_PROVIDER": "efa"}), ""},
-		"only logged":           {earlier(nccl(nil), env{"NCCL_ALGO": "Tree"}), nccl(nil, tree), ""},
-		"native, other":         {native(env{"NCCL_IB_TC": "106"}), native(nil), `NCCL_IB_TC="106", and now it is "0"`},
-		"native, a new default": {native(nil), native(env{"NCCL_IB_ECE_ENABLE": "1"}), ""},
-		"native, a new value":   {native(nil), native(env{"NCCL_IB_ECE_ENABLE": "0"}), `NCCL_IB_ECE_ENABLE="1", and now it is "0"`},
-		"native, a topology":    {native(nil), native(nil, topology), `NCCL_TOPO_FILE=""`},
-		"it was not stored":     {earlier(native(nil), nil), native(nil, topology), ""},
+		"the same file":      {nccl(nil, tree), nccl(nil, tree), ""},
+		"from shell to file": {nccl(env{"NCCL_ALGO": "Tree"}), nccl(nil, tree), ""},
+		"another value":      {nccl(nil, tree), nccl(nil, set("NCCL_ALGO", "Ring")), `NCCL_ALGO="Tree", and now it is "Ring" (see ` + file},
+		"a new line":         {nccl(nil), nccl(nil, tree), `NCCL_ALGO="", and now it is "Tree"`},
+		"a line less":        {nccl(nil, tree), nccl(nil), `NCCL_ALGO="Tree", and now it is ""`},
+		"unset by the job":   {nccl(nil), nccl(env{"NCCL_ALGO": ""}), ""},
+		"on another node":    {nccl(nil, set("NCCL_IB_TC", "3", 0)), nccl(nil, set("NCCL_IB_TC", "3", 1)), `NCCL_IB_TC="3" on a`},
+		"on the same node":   {nccl(nil, set("NCCL_IB_TC", "3", 1)), nccl(nil, set("NCCL_IB_TC", "3", 1)), ""},
+		"with its log":       {nccl(nil), nccl(env{"NCCL_DEBUG": "INFO"}), ""},
+		"a new provider":     {nccl(nil), nccl(env{"FI_PROVIDER": "efa"}), `FI_PROVIDER=""`},
+		"only logged":        {earlier(nccl(nil), env{"NCCL_ALGO": "Tree"}), nccl(nil, tree), ""},
+		"native, other":      {native(env{"NCCL_IB_TC": "106"}), native(env{"NCCL_IB_TC": "0"}), `NCCL_IB_TC="106", and now it is "0"`},
+		"native, a topology": {native(nil), native(nil, topology), `NCCL_TOPO_FILE=""`},
+		"it was not stored":  {earlier(native(nil), nil), native(nil, topology), ""},
 	} {
 		err := checkSameSettings(c.stored, c.now, nil)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
@@ -90,53 +87,7 @@ func TestResumesOnlyWithTheSameRanks(t *testing.T) {
 	}
 }
 
-// What an earlier release stored as pipelined on GPUs goes on as -z 2, whichever of the two the command names.
-func TestResumesEarlierTiming(t *testing.T) {
-	nodes := []launch.Node{{Host: "a", Ranks: 2}}
-	request := func(mode string, aggregate int) *Request {
-		return &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{"intra"},
-			Sizes: []int64{8, 64}, InPlace: []bool{false}, Planned: 2, Mode: mode, Aggregate: aggregate,
-			Engines: []string{record.NCCLEngine}}
-	}
-	for _, c := range []struct {
-		earlier, gpu bool
-		mode         string
-		aggregate    int
-		resumes      bool
-	}{
-		{true, true, record.Pipelined, 1, true},
-		{true, true, record.Blocking, 1, true},
-		{true, true, record.Barrier, 1, false},
-		{true, true, record.Pipelined, 4, true},
-		{true, true, record.Blocking, 4, true},
-		{true, false, record.Blocking, 4, true},
-		{false, true, record.Pipelined, 4, true},
-		{false, true, record.Blocking, 1, false},
-	} {
-		r := request(c.mode, c.aggregate)
-		cases, _, err := r.Cases(nodes)
-		if err != nil {
-			t.Fatal(err)
-		}
-		kept := []record.Result{(&Bench{Nodes: nodes, req: request(record.Pipelined, c.aggregate), gpu: c.gpu}).NewResult(cases[0])}
-		if c.earlier {
-			kept[0].GPUWait = ""
-		}
-		kept[0].UpgradeTiming()
-		if err = r.CheckSameSetup(kept, nodes); err == nil {
-			err = r.CheckSameCases(kept, nodes, cases)
-		}
-		if (err == nil) != c.resumes {
-			t.Errorf("%+v: %v", c, err)
-		}
-		next := (&Bench{Nodes: nodes, req: r, gpu: c.gpu}).NewResult(cases[1])
-		if c.resumes && (next.Mode != kept[0].Mode || next.GPUWait != kept[0].GPUWait) {
-			t.Errorf("%+v: %s with a wait per %q goes on as %s, %q", c, kept[0].Mode, kept[0].GPUWait, next.Mode, next.GPUWait)
-		}
-	}
-}
-
-// A run goes on with the timing and the rows that it began with. Release 0.12 timed each iteration, and had no empty rows.
+// A run goes on with the timing and the rows that it began with.
 func TestResumeKeepsTimingAndRows(t *testing.T) {
 	nodes := []launch.Node{{Host: "a", Ranks: 2}}
 	request := func(timesEach, emptyRows bool) *Request {
@@ -144,20 +95,20 @@ func TestResumeKeepsTimingAndRows(t *testing.T) {
 			Sizes: []int64{4, 16, 64}, InPlace: []bool{false}, Mode: record.Pipelined, Aggregate: 1, Average: record.AverageMean,
 			Dtype: reduce.Float, Engines: []string{record.NCCLEngine}, TimesEach: timesEach, EmptyRows: emptyRows}
 	}
-	for isOld, sizes := range map[bool][]int64{true: {16, 64}, false: {0, 0, 64}} {
-		kept := request(isOld, !isOld).Preview(nodes, true)[:1]
+	for timesEach, sizes := range map[bool][]int64{true: {16, 64}, false: {0, 0, 64}} {
+		kept := request(timesEach, !timesEach).Preview(nodes, true)[:1]
 		kept = append(kept, record.NewIncident(record.RoundFailed, time.Now(), "a node is gone")) // as a soak may end
-		resumed := request(!isOld, isOld)
+		resumed := request(!timesEach, timesEach)
 		if err := resumed.CheckSameSetup(kept, nodes); err != nil {
 			t.Fatal(err)
 		}
 		all := resumed.Preview(nodes, true)
 		got := sliceutil.Map(all, func(r record.Result) int64 { return r.Bytes })
-		if !slices.Equal(got, sizes) || all[1].EndsOnly == isOld || launch.ResultKey(all[0]) != launch.ResultKey(kept[0]) {
-			t.Errorf("of 0.12: %t: sizes %v, want %v; ends only %t", isOld, got, sizes, all[1].EndsOnly)
+		if !slices.Equal(got, sizes) || all[1].EndsOnly == timesEach || launch.ResultKey(all[0]) != launch.ResultKey(kept[0]) {
+			t.Errorf("times each: %t: sizes %v, want %v; ends only %t", timesEach, got, sizes, all[1].EndsOnly)
 		}
 		if launch.ResultKey(all[0]) == launch.ResultKey(all[1]) {
-			t.Errorf("of 0.12: %t: two sizes have one key", isOld)
+			t.Errorf("times each: %t: two sizes have one key", timesEach)
 		}
 	}
 }

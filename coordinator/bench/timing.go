@@ -117,8 +117,6 @@ func (b *Bench) describeTiming(res *record.Result) {
 	switch {
 	case !b.gpu && res.Mode == record.Blocking: // in host memory, every collective is complete when it returns
 		res.Mode = record.Pipelined
-	case b.gpu && b.req.WaitEach:
-		res.GPUWait = record.WaitPerCollective
 	case b.gpu && res.Mode == record.Pipelined:
 		res.GPUWait = record.WaitPerBatch
 	case b.gpu:
@@ -205,7 +203,7 @@ func (b *Bench) runBatch(ctx context.Context, iters int, per float64, timed bool
 
 // batchBody returns the command for a batch of the warm-up.
 func (b *Bench) batchBody(iters int) launch.BatchBody {
-	return launch.BatchBody{Iterations: iters, Mode: b.req.Mode, Aggregate: b.req.Aggregate, Average: b.req.Average, WaitEach: b.req.WaitEach}
+	return launch.BatchBody{Iterations: iters, Mode: b.req.Mode, Aggregate: b.req.Aggregate, Average: b.req.Average}
 }
 
 // runBody runs a batch whose iterations take about per seconds each, and merges the replies.

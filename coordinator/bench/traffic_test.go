@@ -98,15 +98,10 @@ func TestTrafficBetweenNodes(t *testing.T) {
 	}
 }
 
-// A resumed run keeps the tree of the release that began it.
-func TestTreeOfAResumedRun(t *testing.T) {
-	for version, want := range []float64{4, 4, 2} {
-		req := globalRequest(schedule.AllReduce, "tree", 64)
-		req.AdoptRelease([]record.Result{{Engine: record.NativeEngine, Schedules: version}})
-		b, c := benchOnNICs(t, req, slices.Repeat([][]int{{0, 0}}, 4)...)
-		r := analyzed(t, b, c)
-		if most, _ := busiestNode(t, b, b.withRails(c)); most != want || r.Schedules != version || r.TreeOfNodes != (version == 2) {
-			t.Errorf("version %d: %.2f messages, stored version %d, tree of nodes %t", version, most, r.Schedules, r.TreeOfNodes)
-		}
+func TestTreeOnOneNICIsOfNodes(t *testing.T) {
+	b, c := benchOnNICs(t, globalRequest(schedule.AllReduce, "tree", 64), slices.Repeat([][]int{{0, 0}}, 4)...)
+	r := analyzed(t, b, c)
+	if most, _ := busiestNode(t, b, b.withRails(c)); most != 2 || r.Schedules != record.ScheduleVersion || !r.TreeOfNodes {
+		t.Errorf("%.2f messages, stored version %d, tree of nodes %t", most, r.Schedules, r.TreeOfNodes)
 	}
 }

@@ -215,8 +215,6 @@ type BatchBody struct {
 	EndsOnly bool `json:"ends_only,omitempty"`
 	// LeadIn, with EndsOnly, runs one untimed collective just before them.
 	LeadIn bool `json:"lead_in,omitempty"`
-	// WaitEach waits for the GPU after each collective, and makes BarrierTimed one barrier per iteration.
-	WaitEach bool `json:"wait_each,omitempty"`
 	// Average is how BatchReply.Seconds combines the ranks: a value of Result.Average.
 	Average string `json:"average,omitempty"`
 	// Skip makes the node reply at once, to leave the CPUs to other nodes of its machine.

@@ -54,7 +54,7 @@ func repaired(t *testing.T, h simcluster.History) *simcluster.Cluster {
 
 func sweepResults(s *SweepResult) (all []record.Result) {
 	for _, f := range s.files {
-		all = slices.Concat(all, f.results, f.lost)
+		all = append(all, f.results...)
 	}
 	return all
 }

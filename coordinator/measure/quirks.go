@@ -25,5 +25,6 @@ var lostWorkerTexts = [...]string{
 
 // blamesSettingForLostWorker reports whether a record of a sweep holds such an error.
 func blamesSettingForLostWorker(r record.Result) bool {
-	return r.Error != "" && slices.ContainsFunc(lostWorkerTexts[:], func(text string) bool { return strings.Contains(r.Error, text) })
+	isOld := r.Error != "" && r.CheckMethod() != nil
+	return isOld && slices.ContainsFunc(lostWorkerTexts[:], func(text string) bool { return strings.Contains(r.Error, text) })
 }

@@ -249,7 +249,7 @@ func pairRequest(like *bench.Request, each time.Duration) *bench.Request {
 	req.Warmup = 2
 	req.Aggregate = 1
 	req.Checks = 0
-	req.Mode, req.WaitEach = record.Barrier, false
+	req.Mode = record.Barrier
 	req.GraphLaunches, req.Unalign, req.NullStream, req.Average, req.CPUTime = 0, 0, false, "", false
 	return &req
 }

@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"time"
 
-	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
@@ -54,16 +52,7 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 	if output != "" && output != resume {
 		return nil, UsageError{fmt.Errorf("--resume appends to the file that it reads: omit --output")}
 	}
-	w, stored, err := store.Continue(resume, func(stored []record.Result) error {
-		err := bench.CheckResumable(stored)
-		if err == nil && len(stored) == 0 {
-			err = errors.New("it holds no results of busbw run")
-		}
-		if err != nil {
-			return UsageError{fmt.Errorf("cannot resume %s: %w; omit --resume to start a new run", resume, err)}
-		}
-		return nil
-	})
+	w, stored, err := store.Continue(resume, func(stored []record.Result) error { return checkResumable(resume, stored) })
 	if err != nil {
 		return nil, err
 	}
@@ -75,6 +64,29 @@ func openResults(id, output, resume string) (r *resultFile, err error) {
 		r.seen[launch.ResultKey(k)] = k.Error == ""
 	}
 	return r, nil
+}
+
+// checkResumable returns an error unless the records of the file at path are those of one run that this release can continue.
+func checkResumable(path string, stored []record.Result) error {
+	err := bench.CheckResumable(stored)
+	if len(stored) == 0 {
+		err = errors.New("it holds no results of busbw run")
+	}
+	if err != nil {
+		return UsageError{fmt.Errorf("cannot resume %s: %w; omit --resume to start a new run", path, err)}
+	}
+	for i := range stored {
+		if err := stored[i].CheckMethod(); err != nil {
+			return methodError(path, "omit --resume to start a new run", err)
+		}
+	}
+	return nil
+}
+
+// methodError refuses to continue the run or sweep at path, whose release measured differently. restart says how to begin again.
+func methodError(path, restart string, why error) error {
+	return UsageError{fmt.Errorf("cannot resume %s: %w; finish it with that release, or %s; to see its results: busbw report %s",
+		path, why, restart, textfmt.ShellQuote(path))}
 }
 
 func (r *resultFile) has(key string) bool { return r.seen[key] }
@@ -207,33 +219,4 @@ func checkUnused(dir string, names []string) error {
 		}
 	}
 	return nil
-}
-
-// missingSettings returns the settings that stored records of the native engine
-// lack, because the release that wrote them did not have them yet.
-func missingSettings(stored []record.Result) []ncclenv.Variable {
-	i := slices.IndexFunc(stored, func(r record.Result) bool { return r.Engine == record.NativeEngine })
-	if i < 0 {
-		return nil
-	}
-	return slices.DeleteFunc(ncclenv.All(), func(s ncclenv.Variable) bool {
-		_, recorded := stored[i].Config[s.Name]
-		return recorded
-	})
-}
-
-// omitDefaults removes those of the given settings from a native record that have
-// their default. Reports group records by their settings, so a resumed run or sweep
-// must record the same ones as its first part.
-func omitDefaults(r record.Result, omitted []ncclenv.Variable) record.Result {
-	if len(omitted) == 0 || r.Engine != record.NativeEngine {
-		return r
-	}
-	r.Config = maps.Clone(r.Config)
-	for _, s := range omitted {
-		if r.Config[s.Name] == s.Default {
-			delete(r.Config, s.Name)
-		}
-	}
-	return r
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"busbw/collectives/ncclenv"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
@@ -150,8 +149,7 @@ type workload struct {
 	unusable *unusableSeries // nil, except for the variants in a sweep of a job's workload
 
 	minGBps float64
-	skipped string             // the scopes that the user asked for in vain, and why
-	omitted []ncclenv.Variable // left out of new records, because the resumed ones lack them
+	skipped string // the scopes that the user asked for in vain, and why
 
 	storedNCCL string          // the version with which the resumed results were measured, or ""
 	stored     []record.Result // the resumed results
@@ -195,19 +193,16 @@ func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *result
 		return nil, err
 	}
 	l.fitDtypes(ctx, nodes, sliceutil.Map(loads, func(w workload) *bench.Request { return w.req })...)
-	planned, err := o.expand(loads, true)
-	if err == nil && begun != nil && begun[0].Planned != planned {
-		planned, err = o.expand(loads, false) // an older release began this run
-	}
+	planned, err := o.expand(loads)
 	if err != nil {
 		return nil, err
 	}
 	for i := range loads {
 		w := &loads[i]
-		w.omitted, w.minGBps, w.skipped = missingSettings(file.stored), o.MinGBps, skipped
+		w.minGBps, w.skipped = o.MinGBps, skipped
 		if own := o.storedOn(file.stored, len(w.nodes)); len(own) > 0 {
 			w.continued = own
-			w.req.MaxPorts = bench.PortsPerRank(own) // earlier releases used one port per rank
+			w.req.MaxPorts = bench.PortsPerRank(own) // a port that was repaired since would change the speed
 		}
 		if o.Repeat > 0 {
 			continue
@@ -222,10 +217,10 @@ func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *result
 }
 
 // expand gives the workloads their cases, and returns the number of results that they plan together.
-func (o RunOptions) expand(loads []workload, skipDuplicateScope bool) (planned int, err error) {
+func (o RunOptions) expand(loads []workload) (planned int, err error) {
 	cases := 0
 	for i, w := range loads {
-		w.req.SkipDuplicateScope = skipDuplicateScope
+		w.req.SkipDuplicateScope = true
 		if loads[i], err = newWorkload(w.req, w.nodes); err != nil {
 			return 0, o.countError(w, err)
 		}
@@ -328,8 +323,10 @@ func (l *launcher) measureLaunch(
 				}
 				res, err := w.unusable.measure(ctx, b, c)
 				err = withHangHint(markHang(&res, err))
-				hopeless := w.unproven && len(got) == 0 && isHang(err) || errors.As(err, new(*bench.UnreachedError))
-				mayGoOn := c.OnNCCL() && ctx.Err() == nil && (hung < maxNCCLFailures || w.unusable.explains(err)) && !hopeless
+				hangsAtOnce := w.unproven && len(got) == 0 && isHang(err)
+				isHopeless := hangsAtOnce || errors.As(err, new(*bench.UnreachedError))
+				isTolerated := hung < maxNCCLFailures || w.unusable.explains(err)
+				mayGoOn := c.OnNCCL() && ctx.Err() == nil && isTolerated && !isHopeless
 				lost = err != nil && mayGoOn && !l.lostWorker(ctx, err)
 				if lost {
 					res.Error, res.ErrorCause, res.Seconds = err.Error(), launch.KnownCause(err), nil
@@ -340,7 +337,7 @@ func (l *launcher) measureLaunch(
 				if err := w.checkSameNCCL(&res); err != nil {
 					return err
 				}
-				res = w.withTask(omitDefaults(res, w.omitted))
+				res = w.withTask(res)
 				got = append(got, res)
 				show.row(res)
 				if err := file.write(res); err != nil {

@@ -44,6 +44,11 @@ func ChooseForMachine(ctx context.Context, s Setup, o RunOptions, trial []launch
 	if o.Resume != "" {
 		stored, _, _ = store.ReadFile(o.Resume) // the run reports the error
 	}
+	if len(stored) > 0 {
+		if err := checkResumable(o.Resume, stored); err != nil {
+			return Choice{}, err
+		}
+	}
 	err = s.withCluster(ctx, NewID(), func(l *launcher) (err error) {
 		choice, err = l.chooseTest(ctx, o, answered(fetchTopologies(ctx, l.Cluster, l.members)), trial, stored)
 		return err

@@ -58,6 +58,8 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 	s := &sweep{SweepResult: SweepResult{Dir: o.Dir, Manifest: o.Manifest, confirmations: map[string]store.Confirmation{}}, opts: o}
 	if !o.Resume {
 		s.create(began)
+	} else if !s.CanMeasure() {
+		return s.reopenToShow()
 	}
 	release, err := makeOutputDir(s.Dir, "--output")
 	if err != nil {
@@ -106,6 +108,18 @@ func Sweep(ctx context.Context, setup Setup, o SweepOptions) (out *SweepResult, 
 		err = ctx.Err() // ErrInterrupted would be wrong for a resumed sweep
 	}
 	return out, err
+}
+
+// reopenToShow returns a sweep that this release cannot add to, if it is complete. It takes no lock, and so changes nothing.
+func (s *sweep) reopenToShow() (*SweepResult, error) {
+	if err := s.reopen(); err != nil {
+		return nil, err
+	}
+	t, err := s.Compare(s.opts.Margin)
+	if err = cmp.Or(err, s.CheckResumable(t)); err != nil {
+		return nil, err
+	}
+	return &s.SweepResult, nil
 }
 
 // create initializes the manifest of a new sweep, and names its directory.
@@ -166,12 +180,12 @@ func (s *sweep) prepare(ctx context.Context) error {
 	}
 	s.fitDtypes(ctx, nodes, s.opts.Requests...)
 	for i, req := range s.opts.Requests {
-		req.AdoptRelease(stored)
+		req.AdoptStored(stored)
 		w, err := newWorkload(req, nodes)
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.Manifest.Variants[i].Name, err)
 		}
-		w.omitted, w.storedNCCL, w.stored = missingSettings(stored), storedNCCL(stored, req), stored
+		w.storedNCCL, w.stored = storedNCCL(stored, req), stored
 		w.continued, w.varied = s.continuedBy(i, stored)
 		s.workloads = append(s.workloads, w)
 	}
@@ -385,9 +399,7 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 	if w.req.Workload != nil && x.variant != 0 {
 		w.unusable = newUnusableSeries(own)
 	}
-	file := s.files[x.file]
-	kept := file.partOf(x.launch)
-	got, err := s.launcher.measureLaunch(ctx, w, x.launch, kept, quiet)
+	got, err := s.launcher.measureLaunch(ctx, w, x.launch, discard{}, quiet)
 	s.launcher.moveLossesTo(got)
 	if err != nil {
 		lost := s.lostWorker(ctx, err)
@@ -400,7 +412,7 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 		case lost:
 			return fmt.Errorf("launch %d: %w; no setting caused this; when all workers are back and free, "+
 				"continue with %s", x.launch, err, ResumeSweepCommand(s.Dir))
-		case x.variant == 0 && !mayBeCured || len(kept)+len(got) > len(w.cases):
+		case x.variant == 0 && !mayBeCured || len(got) > len(w.cases):
 			return fmt.Errorf("%s, launch %d: %w", name, x.launch, err)
 		}
 		s.failures[x.file]++
@@ -410,15 +422,15 @@ func (s *sweep) runLaunch(ctx context.Context, x sweepLaunch, left int) error {
 			fmt.Fprintf(s.Errs, "busbw: note: %s failed twice and is not launched again\n", name)
 		}
 		inGPU := w.req.OnNCCL() || errors.Is(err, ErrHungInP2P)
-		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(kept)+len(got):], inGPU, err) {
+		for _, r := range w.req.FailedResults(s.Manifest.Run, x.launch, w.nodes, s.Source, w.cases[len(got):], inGPU, err) {
 			if isHang(err) {
 				r.ErrorKind = record.ErrorHang
 			}
-			got = append(got, omitDefaults(r, w.omitted))
+			got = append(got, r)
 		}
 	}
 	took := time.Since(start)
-	if err := file.add(x.launch, got); err != nil {
+	if err := s.files[x.file].add(x.launch, got); err != nil {
 		return err
 	}
 	s.Measured = true

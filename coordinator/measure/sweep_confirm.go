@@ -40,7 +40,9 @@ func (s *SweepResult) confirmation(t *compare.Tuning) (c SweepResult, dir string
 
 // setOutcome gives t.Advice its stored outcome.
 func (s *SweepResult) setOutcome(t *compare.Tuning) error {
-	t.Advice.Resume = ResumeSweepCommand(s.Dir)
+	if onlyWritesFiles := !s.Manifest.Confirms && !s.LacksLaunches(); s.CanMeasure() || onlyWritesFiles {
+		t.Advice.Resume = ResumeSweepCommand(s.Dir)
+	}
 	if !s.Manifest.Confirms {
 		t.Advice.Outcome, t.Advice.Why = compare.Unplanned, "the release that began this sweep did not measure its advice"
 		return nil

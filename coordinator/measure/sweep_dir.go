@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/atomicfile"
 	"busbw/reports/compare"
@@ -121,8 +120,6 @@ type variantFile struct {
 	results []record.Result
 	done    map[int]bool  // by launch number
 	w       *store.Writer // nil until the file gets a launch, because opening it rewrites it
-	// lost holds the errors that an earlier release stored for a lost worker. Their launches are not done.
-	lost []record.Result
 }
 
 // variantPaths returns the results file of each variant, followed by that of the A/A launches.
@@ -137,14 +134,13 @@ func newVariantFile(path string, kept []record.Result) *variantFile {
 	t := &variantFile{path: path, done: map[int]bool{}}
 	for _, r := range kept {
 		t.done[r.Launch] = true
+	}
+	for _, r := range kept {
 		if blamesSettingForLostWorker(r) {
-			t.lost = append(t.lost, r)
+			delete(t.done, r.Launch)
 		} else {
 			t.results = append(t.results, r)
 		}
-	}
-	for _, r := range t.lost {
-		delete(t.done, r.Launch)
 	}
 	return t
 }
@@ -161,43 +157,26 @@ func slug(s string) string {
 	return strings.Trim(s[:min(len(s), 60)], "-.")
 }
 
-// add stores the results that complete a launch. They replace its errors about a lost worker.
+// add stores the results of a launch.
 func (t *variantFile) add(number int, results []record.Result) (err error) {
 	if t.w == nil {
 		if t.w, err = store.Append(t.path); err != nil {
 			return err
 		}
 	}
-	lost := slices.DeleteFunc(slices.Clone(t.lost), func(r record.Result) bool { return r.Launch == number })
-	if len(lost) < len(t.lost) {
-		err = t.w.Rewrite(slices.Concat(t.results, lost, results))
-	} else {
-		err = t.w.WriteAll(results)
-	}
-	if err != nil {
+	if err := t.w.WriteAll(results); err != nil {
 		return err
 	}
-	t.results, t.lost, t.done[number] = append(t.results, results...), lost, true
+	t.results, t.done[number] = append(t.results, results...), true
 	return nil
 }
 
-// storedPart holds the keys of the cases that were measured before a launch lost a worker. As a resultSink it discards the
-// others, because a sweep stores a launch only when it is complete.
-type storedPart map[string]bool
+// discard is the resultSink of a sweep, which stores a launch only when it is complete.
+type discard struct{}
 
-func (p storedPart) has(key string) bool { return p[key] }
+func (discard) has(string) bool { return false }
 
-func (storedPart) write(...record.Result) error { return nil }
-
-func (t *variantFile) partOf(number int) storedPart {
-	part := storedPart{}
-	for _, r := range t.results {
-		if r.Launch == number {
-			part[launch.ResultKey(r)] = true
-		}
-	}
-	return part
-}
+func (discard) write(...record.Result) error { return nil }
 
 // SweepResult is a sweep's directory with its stored launches.
 type SweepResult struct {
@@ -252,10 +231,26 @@ func (s *SweepResult) Launches() (done, planned int) {
 	return done, s.Manifest.AALaunches + s.Manifest.Launches*len(s.Manifest.Variants)
 }
 
-// Unfinished says how many launches are stored, if --resume would add some that no budget has cut. Otherwise it returns "".
-func (s *SweepResult) Unfinished() string {
+// CanMeasure reports whether this release may add launches to the sweep.
+func (s *SweepResult) CanMeasure() bool { return record.CheckMethod(s.Manifest.Version) == nil }
+
+// CheckResumable returns an error if --resume can neither continue the sweep nor show it as complete. t is its comparison, or nil.
+func (s *SweepResult) CheckResumable(t *compare.Tuning) error {
+	if err := record.CheckMethod(s.Manifest.Version); err != nil && (s.LacksLaunches() || t.AwaitsConfirmation()) {
+		return methodError(s.Dir, "start a new sweep", err)
+	}
+	return nil
+}
+
+// LacksLaunches reports whether launches are missing, other than those of variants that failed too often.
+func (s *SweepResult) LacksLaunches() bool {
 	waits := func(x sweepLaunch) bool { return len(failedLaunches(s.files[x.file].results)) < maxFailedLaunches }
-	if s.Manifest.Budget != "" || !slices.ContainsFunc(s.missingLaunches(), waits) {
+	return slices.ContainsFunc(s.missingLaunches(), waits)
+}
+
+// Unfinished says how many launches are stored, if it lacks some that no budget has cut. Otherwise it returns "".
+func (s *SweepResult) Unfinished() string {
+	if s.Manifest.Budget != "" || !s.LacksLaunches() {
 		return ""
 	}
 	done, planned := s.Launches()

@@ -200,73 +200,50 @@ func TestSweepOfSplitWithoutAA(t *testing.T) {
 	})
 }
 
-// A sweep that an earlier release began on GPUs with -z 0 -m 4 goes on with a wait after each collective.
-func TestSweepResumesEarlierTiming(t *testing.T) {
-	simulate(t, "on GPUs", func(t *testing.T) {
-		sim, o := newCluster(t, 2, 1), newSweepOptions(t)
-		sim.GPUs = &simcluster.GPUs{}
-		for _, req := range o.Requests {
-			req.Memory, req.Mode, req.Aggregate, req.WaitEach = "gpu", record.Blocking, 4, true // as such results are read
-		}
-		if _, err := Sweep(interruptAt(t, sim, launch.KindCase, 11), setupOn(sim, t.Output()), o); !errors.Is(err, context.Canceled) {
-			t.Fatal(err)
-		}
-		manifest, err := ReadManifest(o.Dir)
+// Sweeps of releases that measured differently are shown if they are complete, and otherwise refused. Neither needs a cluster.
+func TestSweepOfAnotherMethod(t *testing.T) {
+	lostWorker := func(t *testing.T, o SweepOptions) { // 0.3 stored it as the failure of a setting
+		w, old, err := store.Continue(variantPaths(o.Dir, o.Manifest.Variants)[1], func([]record.Result) error { return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.Manifest, o.Resume = *manifest, true
-		for _, req := range o.Requests {
-			req.Mode, req.WaitEach = record.Pipelined, false
-		}
-		sim = newCluster(t, 2, 1)
-		sim.GPUs = &simcluster.GPUs{}
-		got, err := Sweep(t.Context(), setupOn(sim, t.Output()), o)
-		if err != nil || launchCounts(t, o.Dir) != "6 6 6 2" {
-			t.Fatalf("stored %s, %v", launchCounts(t, o.Dir), err)
-		}
-		for _, f := range got.files {
-			for _, r := range f.results {
-				if r.Mode != record.Blocking || r.GPUWait != record.WaitPerCollective {
-					t.Fatalf("launch %d: %s with a wait per %s", r.Launch, r.Mode, r.GPUWait)
-				}
-			}
-		}
-	})
-}
-
-// Earlier releases stored a lost worker as the failure of a setting. A resume measures what that launch lacks.
-func TestSweepRepeatsTheLostLaunchOfARelease(t *testing.T) {
-	simulate(t, "after its first case", func(t *testing.T) {
-		o := newSweepOptions(t)
-		o.Manifest.Launches, o.Manifest.AALaunches = 2, 0
-		if _, err := Sweep(t.Context(), setupOn(newCluster(t, 2, 1), t.Output()), o); err != nil {
-			t.Fatal(err)
-		}
-		path := variantPaths(o.Dir, o.Manifest.Variants)[1]
-		w, old, err := store.Continue(path, func([]record.Result) error { return nil })
-		if err != nil {
-			t.Fatal(err)
-		}
-		for i := 1; i < 3; i++ {
-			old[i].Seconds, old[i].Error = nil, "node 1 (n2): its worker ended the connection (killed, or its machine is down), while measuring"
-		}
+		old[2].Seconds, old[2].Error = nil, "node 1 (n2): its worker ended the connection (killed, or its machine is down), while measuring"
 		if err := errors.Join(w.Rewrite(old), w.Close()); err != nil {
 			t.Fatal(err)
 		}
-		manifest, err := ReadManifest(o.Dir)
-		if err != nil {
-			t.Fatal(err)
-		}
-		o.Manifest, o.Resume = *manifest, true
-		sim := newCluster(t, 2, 1)
-		if _, err := Sweep(t.Context(), setupOn(sim, t.Output()), o); err != nil || launchCounts(t, o.Dir) != "2 2 2 0" {
-			t.Fatalf("stored %s, %v", launchCounts(t, o.Dir), err)
-		}
-		now := readResults(t, path)
-		failed := slices.ContainsFunc(now, func(r record.Result) bool { return r.Error != "" })
-		if failed || len(now) != len(old) || !now[0].Time.Equal(old[0].Time) || sim.Commands[launch.KindCheck] != 2 {
-			t.Errorf("%d cases were measured; the file has %+v", sim.Commands[launch.KindCheck], now)
-		}
-	})
+	}
+	for name, c := range map[string]struct {
+		fail     func(simcluster.Command) error
+		budget   time.Duration
+		damage   func(*testing.T, SweepOptions)
+		launches int
+		isShown  bool
+	}{
+		"complete":               {launches: 20, isShown: true},
+		"a variant failed twice": {fail: failVariant("2"), launches: 16, isShown: true},
+		"cut by its budget":      {budget: 110 * time.Second, launches: 14},
+		"a worker was lost":      {damage: lostWorker, launches: 19},
+	} {
+		simulate(t, name, func(t *testing.T) {
+			sim, o := newCluster(t, 2, 1), newSweepOptions(t)
+			sim.Fail, o.Budget, o.Manifest.Version = c.fail, c.budget, "133c6168"
+			setup := setupOn(sim, t.Output())
+			setup.Source = "busbw " + o.Manifest.Version
+			if _, err := Sweep(t.Context(), setup, o); err != nil {
+				t.Fatal(err)
+			}
+			if c.damage != nil {
+				c.damage(t, o)
+			}
+			stored, err := storedSweep(o.Dir)
+			if err != nil {
+				t.Fatal(err)
+			}
+			o.Manifest, o.Resume = stored.Manifest, true
+			got, err := Sweep(t.Context(), Setup{Errs: t.Output()}, o)
+			if done, _ := stored.Launches(); done != c.launches || (got != nil) != c.isShown || isUsageError(err) == c.isShown {
+				t.Errorf("%d launches, want %d; shown %t, want %t; %v", done, c.launches, got != nil, c.isShown, err)
+			}
+		})
+	}
 }

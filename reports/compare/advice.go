@@ -34,7 +34,7 @@ type Advice struct {
 	Gain      *Entry   `json:"gain,omitempty"`    // in fresh launches, over the sizes at which it won
 	Overall   *Entry   `json:"overall,omitempty"` // the same over all sizes
 	Rules     string   `json:"-"`                 // the lines of the tuner file that busbw's plugin applies
-	Resume    string   `json:"-"`                 // the command that measures it; the caller sets it
+	Resume    string   `json:"-"`                 // the command that measures it, if there is one; the caller sets it
 
 	Cost    *SettingCost `json:"cost,omitempty"`    // from the fresh launches once there are any
 	Risk    string       `json:"risk,omitempty"`    // at sizes that were not measured
@@ -261,4 +261,9 @@ func testOnce(rows []Row, side int, margin float64) *Entry {
 	_, p := stats.MannWhitney(mine, base)
 	return &Entry{Launches: len(mine), Change: new(stats.Median(mine)/stats.Median(base) - 1),
 		Between: &[2]float64{between[0] - 1, between[1] - 1}, P: &p, Verdict: verdictFor(between, p, margin)}
+}
+
+// AwaitsConfirmation reports whether the launches that measure the advice are missing. t may be nil.
+func (t *Tuning) AwaitsConfirmation() bool {
+	return t != nil && t.Advice != nil && t.Advice.Outcome == Pending
 }

@@ -44,6 +44,7 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	if a.Setting != 0 && t.Settings[a.Setting].Unsafe {
 		c.Note = joinClauses("as in the baseline, NCCL_ALGO "+unsafeText, c.Note)
 	}
+	const sweepAgain = "sweep again to confirm the advice"
 	var next string
 	switch a.Outcome {
 	case Confirmed:
@@ -55,12 +56,12 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, fresh, a.loss)
 		next = keepSettings
 	case Skipped:
-		next = "install busbw with its tuner plugin on every node, then: " + a.Resume
+		next = "install busbw with its tuner plugin on every node, then: " + cmp.Or(a.Resume, sweepAgain)
 	case Pending:
-		next = a.Resume
+		next = cmp.Or(a.Resume, sweepAgain)
 	case Unplanned:
-		next = "sweep again to confirm the advice"
-		if a.Setting == 0 { // the stored file may be missing, or have other rules
+		next = sweepAgain
+		if a.Setting == 0 && a.Resume != "" { // the stored file may be missing, or have other rules
 			next += ", or just write its file: " + a.Resume
 		}
 	}

@@ -17,6 +17,7 @@ const (
 	NextWithoutP2P = "run again with " + WithoutP2P
 	NextSelftest   = "busbw selftest"
 	NextCorrect    = "correct what the error names, and run again"
+	NextRepeat     = "start a new run: this one cannot be continued, because its release measured differently"
 )
 
 // StepAfterErrors returns the next step of a run that lacks results. That is StepResume only if a second try can help.
@@ -45,8 +46,16 @@ func stepAfterErrors(results []record.Result, hasUntriedCases bool) (kind StepKi
 		return StepCorrect, record.SuspectNetwork
 	case refused > 0 && refused == len(failed) && !hasUntriedCases:
 		return StepCorrect, NextCorrect
+	case slices.ContainsFunc(sliceutil.GroupBy(all, func(r *record.Result) string { return r.Run }), mustBeRepeated):
+		return StepCorrect, NextRepeat
 	}
 	return StepResume, NextResume
+}
+
+// mustBeRepeated reports whether a run lacks results that --resume would refuse to add.
+func mustBeRepeated(run []*record.Result) bool {
+	lacksResults := len(run) < run[0].Planned || slices.ContainsFunc(run, func(r *record.Result) bool { return r.Error != "" })
+	return lacksResults && run[0].CheckMethod() != nil
 }
 
 // AddErrorCause puts the known cause of an error of NCCL first among the findings, and proposes its remedy. It ignores the zero value.

@@ -32,3 +32,22 @@ func TestResumeOnlyWhereItCanHelp(t *testing.T) {
 		}
 	}
 }
+
+func TestResumeIsNotProposedWhereItIsRefused(t *testing.T) {
+	result := func(release string, planned int, failure string) record.Result {
+		return record.Result{Run: release, Source: "busbw " + release, Planned: planned, Error: failure}
+	}
+	for name, c := range map[string]struct {
+		results []record.Result
+		want    string
+	}{
+		"interrupted in 0.12":       {[]record.Result{result("0.12", 2, "")}, NextRepeat},
+		"failed in 0.12":            {[]record.Result{result("0.12", 1, "connection reset")}, NextRepeat},
+		"interrupted in 0.13":       {[]record.Result{result("0.13", 2, "")}, NextResume},
+		"beside a complete old run": {[]record.Result{result("0.12", 1, ""), result("0.13", 2, "")}, NextResume},
+	} {
+		if _, got := StepAfterEarlyEnd(c.results); got != c.want {
+			t.Errorf("%s: %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -19,7 +19,7 @@ func TestGPUsWithoutCUDA(t *testing.T) {
 	expectAll(t, u.enter(checkStatus, 0), "unverified ", "999", "nvidia-uvm")
 	expectAll(t, u.enter(oneCase+"-g 2", 1), "999", "--memory host")
 	u.enter(oneCase+"-g 2 --memory host --output host.jsonl", 0)
-	u.enter(oneCase+"-g 2 --resume host.jsonl", 0)
+	u.enter(oneCase+"-g 2 --memory host --resume host.jsonl", 0)
 	_, unjudged, _ := strings.Cut(u.enter(oneCase+"--local 1x1", 0), "\nnot judged")
 	expectAll(t, unjudged, "999")
 	expectAll(t, oneLine(u.enter(shortened("busbw accept"), 3)), "the node could not be verified", "nvidia-uvm")
@@ -93,7 +93,7 @@ func TestGPUsGetOneRankEach(t *testing.T) {
 			t.Errorf("%+v: %d nodes, %d ranks, gaps %v", c, r.Nodes, r.TotalRanks(), r.Gaps)
 		}
 	}
-	users[2].enter(oneCase+"--resume 0.jsonl && "+oneCase+"--resume 1.jsonl", 0)
+	users[2].enter(oneCase+"--resume 0.jsonl && "+oneCase+"--local 2x2 --resume 1.jsonl", 0)
 }
 
 func TestGPUsOfOtherJobs(t *testing.T) {

@@ -148,7 +148,7 @@ func TestDualPortDegraded(t *testing.T) {
 	}
 }
 
-// A run that began with one port per rank, as all runs of earlier releases did, is resumed with one.
+// A run that began with one port per rank, because the other was down, is resumed with one.
 func TestDualPortResume(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -254,16 +254,13 @@ func TestKnownTimeOfEachMode(t *testing.T) {
 	for mode, known := range map[string]time.Duration{
 		launch.Barrier: delay, launch.Blocking: delay, launch.Pipelined: delay, launch.BarrierTimed: 2 * delay,
 	} {
-		for _, b := range []launch.BatchBody{{Aggregate: 1}, {Aggregate: 3}, {Aggregate: 3, WaitEach: true}} {
+		for _, b := range []launch.BatchBody{{Aggregate: 1}, {Aggregate: 3}} {
 			b.Mode, b.Iterations, b.Starts, sent = mode, iterations, true, 0
 			began := time.Now()
 			command[launch.BatchReply](t, l, launch.KindBatch, b)
 			took, sum, least := time.Since(began).Seconds(), 0.0, known.Seconds()
 			for _, s := range k.seconds {
 				sum += s
-			}
-			if b.WaitEach && mode == launch.BarrierTimed { // one barrier for all three
-				least = delay.Seconds() * 4 / 3
 			}
 			if sent != iterations*b.Aggregate || slices.Min(k.seconds) < least || sum*float64(b.Aggregate) > took {
 				t.Errorf("%+v: %d collectives of at least %g s in %g s gave the samples %g", b, sent, least, took, k.seconds)

@@ -35,7 +35,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) er
 		k.waits = k.gpuCtx.Waits()
 		k.waits.Reset(machineClock)
 	}
-	if c.onGPUs && (b.Mode == launch.Pipelined || b.Aggregate > 1 && !b.WaitEach) {
+	if c.onGPUs && (b.Mode == launch.Pipelined || b.Aggregate > 1) {
 		if err := k.recordGraphs(c); err != nil {
 			return err
 		}
@@ -61,10 +61,6 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) er
 	}
 	n := c.collectivesPerSample(b)
 	each := 1 / float64(n)
-	together := n // collectives per wait
-	if b.WaitEach {
-		together = 1
-	}
 	t1 := machineClock()
 	for i := range k.seconds {
 		t0, began, buffers := t1, 0.0, k.nextBuffers() // choosing buffers is not part of the collective
@@ -78,18 +74,14 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) er
 			t0 = timedFrom(start, machineClock(), late)
 		case launch.BarrierTimed:
 			t0 = machineClock()
-			for range together { // nccl-tests has one for each collective, all before the group is launched
+			for range n { // nccl-tests has one for each collective, all before the group is launched
 				if err := k.barriers().BarrierFrom(first); err != nil {
 					return err
 				}
 			}
 		}
 		k.waits.Start()
-		err := k.runIteration(c, abort, buffers, together)
-		for done := together; done < n && err == nil; done++ {
-			err = k.runIteration(c, abort, k.nextBuffers(), 1)
-		}
-		if err != nil {
+		if err := k.runIteration(c, abort, buffers, n); err != nil {
 			return err
 		}
 		t1 = machineClock()

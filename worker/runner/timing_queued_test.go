@@ -63,8 +63,7 @@ func oneCase(t *testing.T, req *bench.Request, nodes []int) func() record.Result
 	}
 }
 
-// More iterations add no wait for the GPU with -z 0, and otherwise one each, whatever -m is. A resumed run of an
-// earlier release waits for each collective.
+// More iterations add no wait for the GPU with -z 0, and otherwise one each, whatever -m is.
 func TestWaitsOfEachMode(t *testing.T) {
 	for _, path := range skiptest.First(2, gpuPaths) {
 		t.Run(path.name, func(t *testing.T) {
@@ -85,10 +84,8 @@ func TestWaitsOfEachMode(t *testing.T) {
 				{launch.Blocking, record.WaitPerIteration, 3, 1},
 				{launch.BarrierTimed, record.WaitPerIteration, 3, 1},
 				{launch.Barrier, record.WaitPerIteration, 3, 1},
-				{launch.Blocking, record.WaitPerCollective, 3, 3},
-				{launch.BarrierTimed, record.WaitPerCollective, 3, 3},
 			} {
-				req.Mode, req.Aggregate, req.WaitEach = c.mode, c.aggregate, c.wait == record.WaitPerCollective
+				req.Mode, req.Aggregate = c.mode, c.aggregate
 				waits := func(iterations int) int {
 					req.Iterations = iterations
 					before := gputest.Waits()
@@ -99,7 +96,7 @@ func TestWaitsOfEachMode(t *testing.T) {
 				}
 				const few, more = 16, 4 // the first 16 may record graphs
 				ranks := launch.Ranks(testSpec(nil, path.nodes...).Nodes)
-				if path.name == "native graphs" && (c.aggregate == 1 || req.WaitEach) {
+				if path.name == "native graphs" && c.aggregate == 1 {
 					ranks = 1 // one rank replays a single collective and waits for all
 				}
 				// A busy machine cuts the iterations into more batches, each with a wait, so the fewest of some tries counts.
@@ -313,7 +310,6 @@ func TestGraphsAreRecordedBeforeQueuedIterations(t *testing.T) {
 		"pipelined":              {[]int{2, 3}, launch.BatchBody{Mode: launch.Pipelined, Aggregate: 1}, 16 + 2},
 		"aggregated":             {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 2}, 16 + 4},
 		"single":                 {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 1}, 2},
-		"a wait for each":        {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 2, WaitEach: true}, 4},
 		"one rank has no graphs": {[]int{2}, launch.BatchBody{Mode: launch.Pipelined, Aggregate: 1}, 2},
 	} {
 		b := groupsBody(r, c.ranks)
@@ -335,11 +331,10 @@ func TestLaunchesOfABatchOnNCCL(t *testing.T) {
 	b.Captured = 5
 	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
 	for batch, want := range map[launch.BatchBody][]int{ // finished calls, and launches of the graph
-		{Mode: launch.Blocking, Aggregate: 1}:                 {3, 0},
-		{Mode: launch.Blocking, Aggregate: 2}:                 {3, 0},
-		{Mode: launch.Blocking, Aggregate: 2, WaitEach: true}: {6, 0},
-		{Mode: launch.Pipelined, Aggregate: 2}:                {3, 0},
-		{Mode: launch.Pipelined, Aggregate: 2, Replay: true}:  {5 + 3, 3},
+		{Mode: launch.Blocking, Aggregate: 1}:                {3, 0},
+		{Mode: launch.Blocking, Aggregate: 2}:                {3, 0},
+		{Mode: launch.Pipelined, Aggregate: 2}:               {3, 0},
+		{Mode: launch.Pipelined, Aggregate: 2, Replay: true}: {5 + 3, 3},
 	} {
 		batch.Iterations = 3
 		calls, graphs := r.progress().Iteration, launchedGraphs()
@@ -375,9 +370,8 @@ func TestBatchOnAGPUHasOneBarrierAndStopsItsMeter(t *testing.T) {
 
 func TestFirstFailureEndsABatch(t *testing.T) {
 	for name, batch := range map[string]launch.BatchBody{
-		"aggregated":      {Mode: launch.Blocking, Iterations: 1, Aggregate: 3},
-		"a wait for each": {Mode: launch.Blocking, Iterations: 1, Aggregate: 3, WaitEach: true},
-		"replayed":        {Mode: launch.Pipelined, Iterations: 1, Aggregate: 1, Replay: true},
+		"aggregated": {Mode: launch.Blocking, Iterations: 1, Aggregate: 3},
+		"replayed":   {Mode: launch.Pipelined, Iterations: 1, Aggregate: 1, Replay: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if !onFakeGPUs(t) {

@@ -56,22 +56,20 @@ func TestBarriersOfEachMode(t *testing.T) {
 	k.slots.count = 7
 	must(t, k.slots.allocate(false, nil))
 	for name, c := range map[string]struct {
-		mode     string
-		op       schedule.Op
-		waitEach bool
-		call     string
-		calls    int
+		mode  string
+		op    schedule.Op
+		call  string
+		calls int
 	}{
-		"pipelined: one before the batch": {launch.Pipelined, schedule.Broadcast, false, "barrier -1", 1},
-		"blocking: one before the batch":  {launch.Blocking, schedule.AllReduce, true, "barrier -1", 1},
-		"a start per iteration":           {launch.Barrier, schedule.Reduce, false, "start -1", 2},
-		"a broadcast starts at its root":  {launch.Barrier, schedule.Broadcast, false, "start 5", 2},
-		"timed: one per collective":       {launch.BarrierTimed, schedule.Scatter, false, "barrier 5", 6},
-		"timed as by earlier releases":    {launch.BarrierTimed, schedule.Gather, true, "barrier -1", 2},
+		"pipelined: one before the batch": {launch.Pipelined, schedule.Broadcast, "barrier -1", 1},
+		"blocking: one before the batch":  {launch.Blocking, schedule.AllReduce, "barrier -1", 1},
+		"a start per iteration":           {launch.Barrier, schedule.Reduce, "start -1", 2},
+		"a broadcast starts at its root":  {launch.Barrier, schedule.Broadcast, "start 5", 2},
+		"timed: one per collective":       {launch.BarrierTimed, schedule.Scatter, "barrier 5", 6},
 	} {
 		r.active.Op, r.active.Root, others.calls, k.next = c.op, 5, nil, 0
 		runs, began := k.exec.Progress().Runs, machineClock()
-		must(t, k.run(r.active, launch.BatchBody{Mode: c.mode, Iterations: 2, Aggregate: 3, WaitEach: c.waitEach}, r.abort))
+		must(t, k.run(r.active, launch.BatchBody{Mode: c.mode, Iterations: 2, Aggregate: 3}, r.abort))
 		if took := (machineClock() - began).Seconds(); slices.Min(k.seconds) <= 0 || 3*(k.seconds[0]+k.seconds[1]) > took {
 			t.Errorf("%s: samples of %g in %g s", name, k.seconds, took)
 		}

@@ -1,0 +1,34 @@
+package record
+
+import (
+	"fmt"
+	"strings"
+
+	"busbw/reports/textfmt"
+)
+
+// methodSince is the minor number of the release that introduced today's schedules and timing. --resume continues nothing older,
+// because one table would then mix two methods. Raise it only when a release measures differently.
+const methodSince = 13
+
+// CheckMethod returns an error if a version of busbw, such as "0.8+5659901d", measured differently from this one.
+func CheckMethod(version string) error {
+	var major, minor int
+	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+	if isNumbered := err == nil; isNumbered && major == 0 && minor < methodSince || isUnnumberedRelease(version) {
+		return fmt.Errorf("it was begun by busbw %s, and releases before 0.%d measured differently",
+			textfmt.Clean(version, 40), methodSince)
+	}
+	return nil
+}
+
+// CheckMethod is the function of that name for the version that measured r.
+func (r *Result) CheckMethod() error { return CheckMethod(strings.TrimPrefix(r.Source, "busbw ")) }
+
+// isUnnumberedRelease reports whether version is one of 0.1 to 0.3, which had only their commit, or "dev" after a plain go build.
+// Every later build has its number, whether or not the linker adds the commit.
+func isUnnumberedRelease(version string) bool {
+	const shortestCommit = 7 // git's default
+	commit := strings.TrimSuffix(version, "-dirty")
+	return version == "dev" || len(commit) >= shortestCommit && strings.Trim(commit, "0123456789abcdef") == ""
+}
