@@ -111,7 +111,7 @@ func showAcceptance(out io.Writer, dir *store.Output, text *imports.Text) (*conc
 	if dir.Lists(store.PageFile) {
 		page = filepath.Join(dir.Path, store.PageFile)
 	}
-	c := text.Attachments.Accepted[0].Conclusion()
+	c := text.Attachments.Accepted[0].Conclusion
 	c.Unverified = c.Incomplete && !report.OK() && !c.Failed()
 	return &c, report.WriteTable(out, page)
 }

@@ -197,7 +197,7 @@ func applyVariant(req *bench.Request, v settings.Variant) {
 		return
 	}
 	maps.Copy(req.Settings, variables)
-	req.Given = slices.AppendSeq(slices.Clone(v.Given), maps.Keys(v.Env)) // manifests of older releases have only Env
+	req.Given = slices.Clone(v.Given)
 }
 
 // readMatrixText reads the file of --matrix once, because it may be a pipe.

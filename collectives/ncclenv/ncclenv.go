@@ -74,7 +74,7 @@ const (
 )
 
 const (
-	// HostBuffSize is NCCL's default buffer size in bytes. Releases up to 4f6211a also used it for GPU memory.
+	// HostBuffSize is NCCL's default buffer size in bytes.
 	HostBuffSize = 4 << 20
 	// gpuBuffSize gives chunks of 4 MiB. One takes 84 µs at 400 Gb/s, several times as long as its driver calls.
 	gpuBuffSize = 32 << 20

@@ -192,19 +192,12 @@ func newDevicePeers(rs []*record.Result, alsoInGPU bool) devicePeers {
 	return peers
 }
 
-// devicesOf returns the device of a test, and the GPU at its other end if there is one. Results of earlier releases
-// have only a label.
+// devicesOf returns the device of a test, and the GPU at its other end if there is one.
 func devicesOf(r *record.Result) (tested record.Device, others []record.Device) {
-	switch label := r.Config[record.DeviceName]; {
-	case len(r.Devices) > 0:
-		return r.Devices[0], r.Devices[1:]
-	case r.Op == record.NICLoopback:
-		return record.PortDevice(label), nil
-	case r.Op == record.GPUToGPU && r.Config[record.SourceGPU] != "":
-		return record.Device{Name: r.Config[record.SourceGPU]}, []record.Device{{Name: r.Config[record.DestinationGPU]}}
-	default:
-		return record.Device{Name: label}, nil
+	if len(r.Devices) == 0 {
+		return record.Device{}, nil
 	}
+	return r.Devices[0], r.Devices[1:]
 }
 
 func deviceFinding(p *profile.Profile, r *record.Result, peers devicePeers, line record.LineRate) (f record.Finding, ok bool) {

@@ -248,25 +248,6 @@ func TestIDsOfDeviceTests(t *testing.T) {
 	expectThat(t, "the median transfer counts", "3 0 0", rate(9, 1, 2), rate(), rate(0))
 }
 
-func TestDevicesOfAResult(t *testing.T) {
-	label := map[string]string{record.DeviceName: "x:2"}
-	ends := map[string]string{record.DeviceName: "x:2", record.SourceGPU: "from", record.DestinationGPU: "to"}
-	for _, c := range []struct {
-		rule, want string
-		result     record.Result
-	}{
-		{"one stated device", "p 0 []", record.Result{Op: record.NICLoopback, Config: label, Devices: []record.Device{{Name: "p"}}}},
-		{"two stated devices", "p 0 [q]", record.Result{Devices: []record.Device{{Name: "p"}, {Name: "q"}}}},
-		{"the label of a port", "x 2 []", record.Result{Op: record.NICLoopback, Config: label}},
-		{"the ends of a copy", "from 0 [to]", record.Result{Op: record.GPUToGPU, Config: ends}},
-		{"a copy without its ends", "x:2 0 []", record.Result{Op: record.GPUToGPU, Config: label}},
-		{"a copy from the host", "x:2 0 []", record.Result{Op: record.HostToDevice, Config: ends}},
-	} {
-		tested, others := devicesOf(&c.result)
-		expectThat(t, c.rule, c.want, tested.Name, tested.Port, others)
-	}
-}
-
 func TestEachNodeNeedsBothDeviceTests(t *testing.T) {
 	in := Input{Untested: map[string]Untested{"skipped": {Skipped: true}}, Results: []record.Result{
 		{Op: record.HostToDevice, Scope: record.IntraScope, Hosts: []string{"a"}},

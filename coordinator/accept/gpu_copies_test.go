@@ -22,6 +22,7 @@ func peerCopyResults(node string, gpus int, class string, gbps func(from, to int
 					record.DeviceName: fmt.Sprintf("GPU %d to GPU %d", from, to), record.DeviceKind: fmt.Sprintf("H100 %d to %d", from, to),
 					record.SourceGPU: fmt.Sprint("GPU ", from), record.DestinationGPU: fmt.Sprint("GPU ", to), record.NVLinkClass: class,
 				}}
+			r.Devices = []record.Device{record.GPUDevice(from, ""), record.GPUDevice(to, "")}
 			noise := 1 + 0.002*float64((3*from+to)%5)
 			if v := gbps(from, to); v > 0 {
 				r.Seconds = []float64{float64(r.Bytes) / (v * noise * 1e9)}
@@ -113,6 +114,7 @@ func copyMatrix(node, class, matrix string) (out []record.Result) {
 			r.Op, r.Memory, r.Hosts = record.GPUToGPU, "cuda", []string{node}
 			r.Config = map[string]string{record.DeviceKind: fmt.Sprint(from, to), record.NVLinkClass: class,
 				record.SourceGPU: fmt.Sprint("g", from), record.DestinationGPU: fmt.Sprint("g", to)}
+			r.Devices = []record.Device{{Name: r.Config[record.SourceGPU]}, {Name: r.Config[record.DestinationGPU]}}
 			out = append(out, r)
 		}
 	}

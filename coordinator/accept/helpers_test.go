@@ -97,6 +97,7 @@ func loopbacksAt(line float64, gbps ...float64) (out []record.Result) {
 	for i, v := range gbps {
 		r := record.Result{Op: record.NICLoopback, Scope: record.DeviceScope, Memory: record.MemoryHost, Bytes: 1e9, Hosts: []string{"a"},
 			Config: map[string]string{record.DeviceName: fmt.Sprintf("mlx5_%d:1", i)}, Error: "lost"}
+		r.Devices = []record.Device{record.PortDevice(r.Config[record.DeviceName])}
 		if v > 0 {
 			r.Seconds, r.Error = []float64{1 / v}, ""
 		}

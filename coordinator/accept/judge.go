@@ -82,6 +82,7 @@ type Stage struct {
 type Report struct {
 	Verdict    record.Verdict        `json:"verdict"`
 	Conclusion conclusion.Conclusion `json:"conclusion"`
+	Revision   int                   `json:"revision,omitempty"` // see record.Revision
 	Profile    string                `json:"profile,omitempty"`
 	Run        string                `json:"run,omitempty"` // id of the results
 	Time       time.Time             `json:"time,omitzero"` // of the first result
@@ -96,7 +97,7 @@ type Report struct {
 	SetupFault string                `json:"setup_fault,omitempty"`     // see Input
 	Coverage   *Coverage             `json:"coverage,omitempty"`
 	record.Details
-	Screen *Screen `json:"screen,omitempty"` // only in a file; absent in those of release 0.7 and earlier
+	Screen *Screen `json:"screen,omitempty"` // only in a file
 
 	otherDiagnoses []Diagnosis    // diagnoses that belong to no culprit of the pair tests
 	fit            map[string]fit // by node
@@ -126,7 +127,7 @@ func Judge(in Input) (r *Report) {
 	if err != nil {
 		r = in.fallbackReport(err)
 	}
-	r.SoakSeconds = in.SoakLoad.Seconds()
+	r.Revision, r.SoakSeconds = record.Revision, in.SoakLoad.Seconds()
 	if len(in.Results) > 0 {
 		r.Run, r.Time = in.Results[0].Run, in.Results[0].Time
 	}
@@ -250,7 +251,7 @@ func (r *Report) findingsWith(verdicts ...record.Verdict) (out []record.Finding)
 
 // Verdicts returns the verdicts of the set and of each node as findings.
 func (r *Report) Verdicts() []record.Finding {
-	a := conclusion.Acceptance{Verdict: r.Verdict, Said: &r.Conclusion}
+	a := conclusion.Acceptance{Verdict: r.Verdict, Conclusion: r.Conclusion}
 	for _, n := range r.Nodes {
 		a.Nodes = append(a.Nodes, conclusion.NodeVerdict{Node: n.Node, Verdict: n.Verdict})
 	}

@@ -7,6 +7,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/straggler"
 	"busbw/reports/textfmt"
 )
@@ -155,19 +156,9 @@ func slowBlocks(r *record.Result, blocks peerGroup, warned map[string]bool) (out
 }
 
 // blockHosts returns the nodes of group g of a result of blocks.
-func blockHosts(r *record.Result, g int) (hosts []string) {
-	if g < len(r.Blocks) {
-		for _, n := range r.Blocks[g] {
-			hosts = append(hosts, r.Hosts[n])
-		}
-		return hosts
-	}
-	k := 1 // earlier releases: consecutive nodes, a power of two; some nodes may be in no block
-	for 2*k*r.Groups <= len(r.Hosts) {
-		k *= 2
-	}
-	if (g+1)*k > len(r.Hosts) {
+func blockHosts(r *record.Result, g int) []string {
+	if g >= len(r.Blocks) {
 		return nil
 	}
-	return r.Hosts[g*k : (g+1)*k]
+	return sliceutil.Map(r.Blocks[g], func(node int) string { return r.Hosts[node] })
 }

@@ -53,11 +53,6 @@ func TestEachSlowBlockWarnsOnce(t *testing.T) {
 	found := in.peerFindings()
 	expectThat(t, "two blocks", ":warn :warn [c d] [g h]", foundAs(findingid.BlockSpeed, found...), found[0].Nodes, found[1].Nodes)
 	expectThat(t, "limit, blocks and median", "[95 5 100]", numbersOfText(found[0].Want))
-	for nodes, want := range map[int]string{1: "[a] []", 2: "[a] [b]", 3: "[a] [b]", 4: "[a b] [c d]", 7: "[a b] [c d]",
-		8: "[a b c d] [e f g h]"} {
-		r := &record.Result{Groups: 2, Hosts: hosts[:nodes]}
-		expectThat(t, "blocks of earlier releases are a power of two", want, blockHosts(r, 0), blockHosts(r, 1))
-	}
 }
 
 func TestFewNodesAreComparedOnlyInSteadyTests(t *testing.T) {

@@ -1,16 +1,13 @@
 package accept
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	"busbw/reports/conclusion"
 	"busbw/reports/guard"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
-	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -32,10 +29,7 @@ func ParseReport(text []byte, accepted *conclusion.Acceptance, results []record.
 		return nil, fmt.Errorf("expected the report of an acceptance: %w", err)
 	}
 	if r.Screen == nil {
-		r.Conclusion = accepted.Conclusion()
-		r.Conclusion.Speed = cmp.Or(r.Conclusion.Speed, (&Input{Results: results}).speedText())
-		r.restore()
-		r.Screen = r.newScreen()
+		r.restoreScreen(accepted.Conclusion, results)
 	}
 	r.Screen.sanitizeLabels()
 	return r, nil
@@ -55,41 +49,3 @@ func (s *Screen) sanitizeLabels() {
 
 // isStored reports whether a cause was read from a file, and so has only its exported fields.
 func (c *Cause) isStored() bool { return c.root == nil }
-
-// restore derives what a screen needs from a report of release 0.7 or earlier.
-func (r *Report) restore() {
-	for _, text := range r.NotExamined {
-		part, _, _ := strings.Cut(text, ": ")
-		r.unexamined = append(r.unexamined, part)
-	}
-	if r.Causes == nil { // release 0.3 and earlier
-		r.Causes, r.otherDiagnoses = causesOfFindings(r.findingsWith(record.Fail, record.Warn)), r.Diagnoses
-	} else {
-		r.otherDiagnoses = sliceutil.Filter(r.Diagnoses, func(d Diagnosis) bool { return d.ID != slowPort })
-	}
-	r.advice = advice{command: r.Conclusion.Next, isListed: len(r.Causes) > 0 || r.OK()}
-	for i := range r.Causes {
-		c := &r.Causes[i]
-		if !strings.Contains(c.Text, c.checkName()) {
-			c.Text += c.checkName()
-		}
-		if c.Remedy == "" {
-			continue
-		}
-		// The stored step begins with a fix that the screen has beside its cause.
-		if rest, ok := strings.CutPrefix(r.Conclusion.Next, thenRetest(c.Remedy, "")); ok {
-			r.advice.command = rest
-		} else if r.Conclusion.Next == textfmt.OneLine(c.Remedy) {
-			r.advice.command = ""
-		}
-	}
-}
-
-// causesOfFindings makes a cause of each distinct finding.
-func causesOfFindings(fs []record.Finding) (causes []Cause) {
-	for _, g := range conclusion.GroupFindings(fs) {
-		text := strings.TrimPrefix(textfmt.Hostlist(g.Nodes)+": "+g.Subject+": "+gotAndWant(*g.Finding), ": ")
-		causes = append(causes, Cause{ID: g.ID, Verdict: g.Verdict, Nodes: g.Nodes, Text: text, Remedy: g.Remedy})
-	}
-	return causes
-}

@@ -165,6 +165,7 @@ func TestKnownPeers(t *testing.T) {
 	found := func() []record.Finding { return (&Input{Results: []record.Result{r, r}}).peerFindings() }
 	expectValues(t, "[c:pass:100/95 d:fail:50/95 e:pass:100/95]", valuesOf(found()[2:5]))
 	r.Scope, r.Hosts = record.BlockScope, strings.Split("abcdefghij", "")
+	r.Blocks = [][]int{{0, 1}, {2, 3}, {4, 5}, {6, 7}, {8, 9}}
 	expectValues(t, "[:warn] [g h] [i j]", valuesOf(found()), found()[0].Nodes, blockHosts(&r, 4))
 	r.Blocks = [][]int{3: {9, 0}}
 	expectValues(t, "[j a]", found()[0].Nodes)

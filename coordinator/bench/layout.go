@@ -45,7 +45,7 @@ func sharesNode(c Case) bool {
 func (r *Request) AdoptLayout(kept []record.Result) {
 	for _, k := range slices.Backward(kept) {
 		if r.Layout == "" {
-			r.Layout = k.RankLayout()
+			r.Layout = k.Layout
 		}
 	}
 }

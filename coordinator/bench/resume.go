@@ -46,7 +46,7 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 			continue // this engine is not both stored and requested
 		}
 		if engine == record.NCCLEngine {
-			if had := kept[i].RankLayout(); had != r.Layout {
+			if had := kept[i].Layout; had != r.Layout {
 				return fmt.Errorf("its ranks were %s, and now they are %s", had, r.Layout)
 			}
 		} else if r.Settings != nil && r.Settings[ncclenv.BuffSizeName] == "" {

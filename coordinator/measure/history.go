@@ -166,7 +166,7 @@ func Repetitions(stored []record.Result) (logs []*drift.Log) {
 	return logs
 }
 
-// isRepeated tells a repeated run from a single one of the first release, which planned no number of records either.
+// isRepeated tells a repeated run from a single one whose Planned was deleted, as the manual advises for filtered files.
 func isRepeated(run []record.Result) bool {
 	seen := map[string]bool{}
 	for _, r := range run {

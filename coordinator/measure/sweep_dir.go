@@ -25,7 +25,8 @@ import (
 // which they run, starting with the A/A launches (the baseline against itself).
 type Manifest struct {
 	Format     int                 `json:"format"`
-	Engine     string              `json:"engine,omitempty"` // empty: native
+	Revision   int                 `json:"revision,omitempty"` // see record.Revision
+	Engine     string              `json:"engine,omitempty"`   // empty: native
 	Run        string              `json:"run"`
 	Seed       uint64              `json:"seed"`
 	Variants   []settings.Variant  `json:"variants"`
@@ -101,11 +102,13 @@ func parseManifest(dir string, text []byte) (_ *Manifest, err error) {
 			return nil, fmt.Errorf("%s: %s: %w", filepath.Join(dir, ManifestName), v.Name, err)
 		}
 	}
+	m.migrate()
 	return &m, nil
 }
 
 func (m *Manifest) write(dir string) error {
 	stored := *m
+	stored.Revision = record.Revision
 	stored.Variants = replaceInherited(m.Variants, record.RedactValue)
 	text, err := json.MarshalIndent(stored, "", "  ")
 	if err != nil {
@@ -131,17 +134,11 @@ func variantPaths(dir string, variants []settings.Variant) (paths []string) {
 }
 
 func newVariantFile(path string, kept []record.Result) *variantFile {
-	t := &variantFile{path: path, done: map[int]bool{}}
+	t := &variantFile{path: path, results: kept, done: map[int]bool{}}
 	for _, r := range kept {
 		t.done[r.Launch] = true
 	}
-	for _, r := range kept {
-		if blamesSettingForLostWorker(r) {
-			delete(t.done, r.Launch)
-		} else {
-			t.results = append(t.results, r)
-		}
-	}
+	t.dropLostWorkers()
 	return t
 }
 

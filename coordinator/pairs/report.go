@@ -212,7 +212,7 @@ func (r *Report) Findings() (out []record.Finding) {
 		for _, w := range c.Why {
 			f.Evidence = append(f.Evidence, record.Evidence{From: "pair tests", Value: w})
 		}
-		f.Evidence = append(f.Evidence, record.Evidence{From: "confidence", Value: c.Confidence})
+		f.Evidence = append(f.Evidence, record.Evidence{From: record.ConfidenceEvidence, Value: c.Confidence})
 		if c.Cause != "" {
 			f.Evidence = append(f.Evidence, record.Evidence{From: "cause, confidence " + c.CauseConfidence, Value: c.Cause})
 		}

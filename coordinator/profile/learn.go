@@ -39,8 +39,11 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 			warnings = append(warnings, l.Describe()+": "+warning)
 		}
 		l.Unit, l.Source = "GB/s", source
-		if hasMeans && l.isOfMedians() {
-			l.Source += byMeans
+		if l.isForPairBandwidth() {
+			l.ofMedians = !hasMeans
+			if hasMeans {
+				l.Source += byMeans
+			}
 		}
 		p.Limits = append(p.Limits, l)
 	}
@@ -68,17 +71,13 @@ func Learn(name string, results []record.Result, margin float64) (*Profile, []st
 	return p, warnings, p.validate()
 }
 
-// These begin and end the source of a learned limit. They are part of the stored format.
+// These begin and end the source of a learned limit. They are part of the stored format; see Profile.migrate.
 const (
 	learnedFrom = "learned from "
 	byMeans     = ", by mean times"
 )
 
-// isOfMedians reports whether a limit for pairs was learned from the median time of a message, as before 0.10.
-func (l *Limit) isOfMedians() bool {
-	isForPairs := l.Test == PairTest || l.Test == BothWaysTest
-	return isForPairs && strings.HasPrefix(l.Source, learnedFrom) && !strings.Contains(l.Source, byMeans)
-}
+func (l *Limit) isForPairBandwidth() bool { return l.Test == PairTest || l.Test == BothWaysTest }
 
 // minMargin returns the margin that a learned limit needs whatever the noise of its samples, or 0. Healthy ports differ widely
 // in loopback in host memory, and a few samples do not show that. The limit in GPU memory then finds the slow ones.

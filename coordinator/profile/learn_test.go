@@ -114,8 +114,8 @@ func TestConditionsOfLearnedLimits(t *testing.T) {
 		{oneNode, 4, Limit{Test: "all_reduce", Scope: "intra", Memory: "device", Engine: "nccl", Link: "memory", Ranks: 4,
 			Bytes: 1 << 20, AtLeast: 95.9}},
 		{rails, 8, Limit{Test: "alltoall", Scope: "cross", Memory: "device", Engine: "nccl", Ranks: 3, Bytes: 3 << 20, AtLeast: 95.9}},
-		{onNCCL, 0, Limit{Test: "pair", Memory: "device", Engine: "nccl", Bytes: 1e6, AtLeast: 38.9}},
-		{twoRails(1.01, 1.01), 0, Limit{Test: "pair", Memory: "host", Link: "verbs", Bytes: 1e6, AtLeast: 0.959}},
+		{onNCCL, 0, Limit{Test: "pair", Memory: "device", Engine: "nccl", Bytes: 1e6, AtLeast: 38.9, ofMedians: true}},
+		{twoRails(1.01, 1.01), 0, Limit{Test: "pair", Memory: "host", Link: "verbs", Bytes: 1e6, AtLeast: 0.959, ofMedians: true}},
 		{loopbacksAt(0, 1.01)[0], 0, Limit{Test: "nic loopback", Memory: "host", Bytes: 1e9, AtLeast: 0.959}},
 	} {
 		p, warnings, err := Learn("p", []record.Result{c.result}, DefaultMargin)

@@ -46,7 +46,7 @@ func (p *Profile) pairLimitsOf(nic, link, memory string, bytes int64) pairs.Limi
 			continue
 		}
 		x = p.inSlot(x, nic, memory)
-		l.QueuePairs, l.OfMedians = max(l.QueuePairs, x.QueuePairs), l.OfMedians || x.isOfMedians()
+		l.QueuePairs, l.OfMedians = max(l.QueuePairs, x.QueuePairs), l.OfMedians || x.ofMedians
 		switch x.Test {
 		case PairTest:
 			l.GBps, l.OfPort = x.Value(), x.Percent.Port > 0

@@ -130,7 +130,7 @@ func (l *Limit) portMeasurements(r *record.Result) (out []portMeasurement) {
 	switch {
 	case l.Percentile == 99:
 		seconds = r.RankP99
-	case l.isOfMedians():
+	case l.ofMedians:
 		seconds = r.RankP50
 	}
 	if len(seconds) != 2*len(r.Pairs) {

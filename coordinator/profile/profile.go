@@ -140,7 +140,8 @@ type Limit struct {
 
 	Source string `yaml:"source"`
 
-	terms string // the arithmetic behind AtLeast, if busbw has computed it; see Limit.origin
+	terms     string // the arithmetic behind AtLeast, if busbw has computed it; see Limit.origin
+	ofMedians bool   // it was learned from the median time of a message, not from the mean
 }
 
 // Values of Limit.Domain. An NVLink domain is the nodes whose GPUs reach each other over NVLink, such as an NVL72 rack.
@@ -256,7 +257,7 @@ func Parse(in io.Reader, from string) (*Profile, error) {
 	if err := document.Decode(text, &p); err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrInvalid, from, err)
 	}
-	p.takeEFAFromName()
+	p.migrate()
 	if err := p.complete(); err != nil {
 		return nil, fmt.Errorf("%w %s: %w", ErrInvalid, from, err)
 	}

@@ -459,18 +459,11 @@ func exportLines(engine string, effective map[string]string) (lines []string) {
 	return append(lines, comments...)
 }
 
-// Exports returns the shell lines that select a variant. Stored sweeps hold ncclenv.HostBuffSize for variants that
-// did not set NCCL_BUFFSIZE; that value gets no line.
+// Exports returns the shell lines that select a variant.
 func (v Variant) Exports(engine string) []string {
-	values := v.Settings
-	if _, set := v.Env[ncclenv.BuffSizeName]; !set && engine == record.NativeEngine &&
-		ncclenv.From(values).BuffSize == ncclenv.HostBuffSize {
-		values = maps.Clone(values)
-		delete(values, ncclenv.BuffSizeName)
-	}
-	lines := exportLines(engine, values)
+	lines := exportLines(engine, v.Settings)
 	for _, name := range slices.Sorted(maps.Keys(v.Env)) {
-		if value, isKept := values[name]; engine == record.NCCLEngine && isKept && value == "" && v.Env[name] == "" {
+		if value, isKept := v.Settings[name]; engine == record.NCCLEngine && isKept && value == "" && v.Env[name] == "" {
 			lines = append(lines, "# remove "+name+" from the nodes' nccl.conf files, if they set it")
 		}
 	}

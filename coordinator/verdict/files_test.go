@@ -30,7 +30,8 @@ type storedFile struct {
 // storedAcceptance returns an acceptance of one node, with a result and a step of its own.
 func storedAcceptance(run string, v record.Verdict) storedFile {
 	a := conclusion.Acceptance{Verdict: v, Run: run, Nodes: []conclusion.NodeVerdict{{Node: run, Verdict: v}}}
-	a.Said = &conclusion.Conclusion{Verdict: v, Nodes: a.Summary(), Next: "the advice of " + run}
+	a.Conclusion = conclusion.WithVerdict(v, "node "+run)
+	a.Conclusion.Next, a.Conclusion.Incomplete = "the advice of "+run, v == record.Unknown
 	r := intraRun(run, 400, 0)
 	r.Verb = record.AcceptVerb
 	return storedFile{
@@ -120,7 +121,7 @@ func TestAFailingFileGivesTheFirstLineAndTheStep(t *testing.T) {
 
 func TestAStoppedAcceptanceThatFailedCountsLikeAWholeOne(t *testing.T) {
 	passed, whole, stopped := storedAcceptance("a", record.Pass), storedAcceptance("b", record.Fail), storedAcceptance("b", record.Fail)
-	stopped.attached.Accepted[0].Said.Incomplete = true
+	stopped.attached.Accepted[0].Conclusion.Incomplete = true
 	if got, want := ofStoredFiles(nil, passed, stopped), ofStoredFiles(nil, passed, whole); got.Nodes != want.Nodes || !got.Incomplete {
 		t.Errorf("%q, want %q", got.Nodes, want.Nodes)
 	}

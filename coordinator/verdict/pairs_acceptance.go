@@ -45,7 +45,7 @@ func (e *PairTable) inform(l *pairs.Limits) {
 // nameFailedAcceptance keeps good pairs from clearing nodes that did not pass their acceptance. file holds the table.
 func (e *PairTable) nameFailedAcceptance(file string, accepted []conclusion.Acceptance) {
 	for _, a := range accepted {
-		if c := a.Conclusion(); e.End.OK() && (!c.OK() || a.Verdict == record.Unknown) {
+		if e.End.OK() && !a.Conclusion.OK() {
 			e.End.AddGaps("the other tests of the acceptance, which did not pass")
 			e.End.Propose(conclusion.StepUndecided, "busbw report "+textfmt.ShellQuote(file))
 		}

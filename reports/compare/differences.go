@@ -239,7 +239,7 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 // valuesInCase returns the distinct values of dimension d that each side has in the results of one case.
 func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]string {
 	values := make([][]string, len(results))
-	log := firstOf(results, isOfNCCLTests)
+	log := firstOf(results, (*record.Result).IsOfNCCLTests)
 	if log != nil && firstOf(results, isOwnOnNCCL) != nil && isOnlyNaming(log, d) {
 		return values
 	}

@@ -61,6 +61,7 @@ func TestSettingsThatDifferBetweenNodes(t *testing.T) {
 func TestWhatIsNoDifference(t *testing.T) {
 	mean := func(r *record.Result) { r.Average = record.AverageMean }
 	processes := func(r *record.Result) { r.Engine, r.Layout = record.NCCLEngine, record.Processes }
+	threads := func(r *record.Result) { r.Engine, r.Layout = record.NCCLEngine, record.Threads }
 	twice := func(r *record.Result) { r.Aggregate = 2 }
 	rails := func(n int) recordEdit { return func(r *record.Result) { r.NICs = &record.NICUse{Rails: n} } }
 	for name, c := range map[string]struct {
@@ -73,8 +74,8 @@ func TestWhatIsNoDifference(t *testing.T) {
 		"the mean beside busbw":     {records{taking(1, mean)}, records{taking(1)}, "[options]"},
 		"another -a beside an import": {records{taking(1, func(r *record.Result) { r.Average = record.Averages()[0] })},
 			records{taking(1, stating(70))}, "[options]"},
-		"a layout":                   {records{taking(1, asNCCL)}, records{taking(1, processes)}, "[layout]"},
-		"one rank per node has none": {records{taking(1, asNCCL, ofRanks(2))}, records{taking(1, processes, ofRanks(2))}, "[]"},
+		"a layout":                   {records{taking(1, threads)}, records{taking(1, processes)}, "[layout]"},
+		"one rank per node has none": {records{taking(1, threads, ofRanks(2))}, records{taking(1, processes, ofRanks(2))}, "[]"},
 		"a wait after each of two": {records{taking(1, twice)},
 			records{taking(1, twice, func(r *record.Result) { r.GPUWait = record.WaitPerCollective })}, "[aggregate]"},
 		"one rail":                  {records{taking(1)}, records{taking(1, rails(1))}, "[]"},

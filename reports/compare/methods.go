@@ -22,19 +22,14 @@ const (
 
 // timingOf returns what was timed for the mean of queued iterations on NCCL, and "" for any other result.
 func timingOf(r *record.Result) string {
-	isMean := r.Average != "" || isOfNCCLTests(r)
+	isMean := r.Average != "" || r.IsOfNCCLTests()
 	switch {
 	case !isMean || !r.OnNCCL() || r.Mode != record.Pipelined || r.GraphLaunches > 0:
 		return ""
-	case r.EndsOnly || r.IsImported() && !logTimedEach(r):
+	case r.EndsOnly || r.IsImported() && (r.Stated == nil || !r.Stated.TimedEach):
 		return timedAtEnds
 	}
 	return timedEach
-}
-
-// logTimedEach reports whether an import has times of single iterations. Release 0.12 stored only the times.
-func logTimedEach(r *record.Result) bool {
-	return len(r.Seconds) > 1 || r.Stated != nil && (r.Stated.TimedEach || r.Stated.Min != nil)
 }
 
 // layoutOf describes how the ranks of a node were run, or returns "" if that is unknown.
@@ -45,16 +40,12 @@ func layoutOf(r *record.Result) string {
 	case r.Layout == record.SharedThreads && r.Stated != nil:
 		return fmt.Sprintf("%d GPUs per thread", r.Stated.GPUsPerThread)
 	}
-	return r.RankLayout()
-}
-
-func isOfNCCLTests(r *record.Result) bool {
-	return r.Source == record.ImportedSource+"nccl-tests" || r.Source == record.ImportedSource+"rccl-tests"
+	return r.Layout
 }
 
 // hasMethod reports whether r was measured by busbw or nccl-tests, which have the same flags.
 func hasMethod(r *record.Result) bool {
-	return isMeasured(r) && !r.IsPrediction() && !r.LinkTest() && (!r.IsImported() || isOfNCCLTests(r))
+	return isMeasured(r) && !r.IsPrediction() && !r.LinkTest() && (!r.IsImported() || r.IsOfNCCLTests())
 }
 
 // A methodChange says that a variant was not measured in the same way as the baseline.
@@ -182,7 +173,7 @@ func layoutStep(again, like methodSample) string {
 	if again.Nodes > 0 {
 		perNode = again.TotalRanks() / again.Nodes
 	}
-	switch layout := like.RankLayout(); {
+	switch layout := like.Layout; {
 	case layout == record.Processes && again.IsImported():
 		return measureAgain(again.label, "-t 1 -g 1 and a process for each GPU", nil)
 	case layout == record.Processes:

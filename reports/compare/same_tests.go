@@ -92,7 +92,7 @@ func fillScopes(sides []Side) {
 		op    string
 		ranks int
 	}
-	isUnplaced := func(r *record.Result) bool { return r.Scope == "" && isOfNCCLTests(r) }
+	isUnplaced := func(r *record.Result) bool { return r.Scope == "" && r.IsOfNCCLTests() }
 	if sliceutil.All(sides, func(s Side) bool { return slices.ContainsFunc(sliceutil.Pointers(s.Results), isUnplaced) }) {
 		return // they match each other as they are
 	}

@@ -102,7 +102,6 @@ func TestTheConclusionNamesTheFlagsForEqualMethods(t *testing.T) {
 	logOfThreads := func(r *record.Result) { asLog(r); r.Layout, r.Stated.Threads = record.Threads, 8 }
 	oneThread := func(r *record.Result) { asLog(r); r.Layout, r.Stated.GPUsPerThread = record.SharedThreads, 8 }
 	logOfEach := func(r *record.Result) { asLog(r); r.Stated.TimedEach = true }
-	oldLogOfEach := func(r *record.Result) { asLog(r); r.Stated.Min = new(0.5) }
 	oldImport := func(r *record.Result) { asLog(r); r.Layout, r.Stated = "", &record.Stated{} }
 	for name, c := range map[string]struct {
 		a, b recordEdit
@@ -115,7 +114,6 @@ func TestTheConclusionNamesTheFlagsForEqualMethods(t *testing.T) {
 		"events against a log": {asLog, withEvents, "B without -I and -J"},
 		"-I 1 on both":         {logOfEach, withEvents, ""},
 		"a log with -I 1":      {logOfEach, asTwin, "B with -I 1"},
-		"as 0.12 stored it":    {oldLogOfEach, asTwin, "B with -I 1"},
 		"a graph":              {inGraph, asTwin, "B with -G 4"},
 		"threads":              {logOfThreads, asTwin, "B with -t 8 -g 1"},
 		"processes":            {asLog, inThreads, "B without -g and -t"},

@@ -12,12 +12,11 @@ import (
 
 // Acceptance is the verdict of busbw accept on a set of nodes.
 type Acceptance struct {
-	Verdict record.Verdict
-	Profile string // "" if none was used
-	Nodes   []NodeVerdict
-	Gaps    []string // what the tests did not establish
-	// Said is the conclusion that the acceptance stored. It is nil in files of older releases.
-	Said *Conclusion
+	Verdict    record.Verdict
+	Profile    string // "" if none was used
+	Nodes      []NodeVerdict
+	Gaps       []string // what the tests did not establish
+	Conclusion Conclusion
 
 	Run     string    // id of its results
 	Time    time.Time // of its first result; zero if it has none
@@ -35,20 +34,11 @@ type NodeVerdict struct {
 	Verdict record.Verdict
 }
 
-// Conclusion returns the stored conclusion, or one that is derived from the verdicts.
-func (a *Acceptance) Conclusion() Conclusion {
-	if a.Said != nil {
-		return *a.Said
-	}
-	return withVerdict(a.Verdict, a.describeNodes())
-}
-
 // Verdicts returns the acceptance as findings, for JUnit: one for the set, then one for each node.
 func (a *Acceptance) Verdicts() []record.Finding {
-	c := a.Conclusion()
 	out := []record.Finding{{
 		ID: findingid.Acceptance, Verdict: a.Verdict, Subject: "the set may go into service",
-		Got: c.Nodes, Remedy: c.Next,
+		Got: a.Conclusion.Nodes, Remedy: a.Conclusion.Next,
 	}}
 	for _, n := range a.Nodes {
 		out = append(out, record.Finding{
@@ -61,10 +51,7 @@ func (a *Acceptance) Verdicts() []record.Finding {
 
 // Check validates the verdicts of an acceptance that was read from a file.
 func (a *Acceptance) Check() error {
-	all := append([]NodeVerdict{{"the set", a.Verdict}}, a.Nodes...)
-	if a.Said != nil {
-		all = append(all, NodeVerdict{"the conclusion", a.Said.Verdict})
-	}
+	all := slices.Concat([]NodeVerdict{{"the set", a.Verdict}}, a.Nodes, []NodeVerdict{{"the conclusion", a.Conclusion.Verdict}})
 	for _, v := range all {
 		if !slices.Contains(record.Verdicts, v.Verdict) {
 			return fmt.Errorf("%s has the verdict %q: expected one of %v", textfmt.Printable(v.Node),
@@ -72,31 +59,6 @@ func (a *Acceptance) Check() error {
 		}
 	}
 	return nil
-}
-
-// Summary returns the verdict and one sentence on the nodes. It claims no more than was tested.
-func (a *Acceptance) Summary() string { return withVerdict(a.Verdict, a.describeNodes()).Nodes }
-
-func (a *Acceptance) describeNodes() string {
-	failed, untested := a.NodesWith(record.Fail), a.NodesWith(record.Unknown)
-	passed := len(a.NodesWith(record.Pass)) + len(a.NodesWith(record.Warn))
-	all := textfmt.Count(len(a.Nodes), "node")
-	var text string
-	switch {
-	case len(failed) > 0:
-		text = fmt.Sprintf("%d of %s failed (%s)", len(failed), all, textfmt.Some(failed))
-	case a.Verdict == record.Fail:
-		text = fmt.Sprintf("a test across the %s failed", all)
-	default:
-		text = fmt.Sprintf("%d of %s passed", passed, all)
-	}
-	if len(untested) > 0 {
-		text += fmt.Sprintf(", %d unknown", len(untested))
-	}
-	if len(a.Gaps) > 0 && passed > 0 {
-		text += "; not established: " + textfmt.List(textfmt.PrintableAll(a.Gaps), 1)
-	}
-	return text
 }
 
 // NodesWith returns the sanitized names of the nodes that have the verdict v.
@@ -130,7 +92,7 @@ func OfEach(all []Acceptance) []Titled {
 	all = slices.SortedStableFunc(slices.Values(all), func(a, b Acceptance) int { return a.Time.Compare(b.Time) })
 	out, later := make([]Titled, len(all)), map[string]bool{}
 	for i, a := range slices.Backward(all) {
-		c := a.Conclusion()
+		c := a.Conclusion
 		open := slices.DeleteFunc(slices.Clone(a.Nodes), func(n NodeVerdict) bool { return n.Verdict == record.Pass || n.Verdict == record.Warn })
 		if len(open) == 0 {
 			open = a.Nodes

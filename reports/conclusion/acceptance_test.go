@@ -13,7 +13,7 @@ import (
 
 // acceptanceOf returns an acceptance of nodes such as "a=pass b=fail".
 func acceptanceOf(verdict record.Verdict, nodes string) Acceptance {
-	a := Acceptance{Verdict: verdict}
+	a := Acceptance{Verdict: verdict, Conclusion: Conclusion{Verdict: record.Pass}}
 	for _, f := range findingsOfNodes(nodes) {
 		a.Nodes = append(a.Nodes, NodeVerdict{f.Node, f.Verdict})
 	}
@@ -22,7 +22,7 @@ func acceptanceOf(verdict record.Verdict, nodes string) Acceptance {
 
 func TestVerdictsOfTheSetAndOfEachNode(t *testing.T) {
 	a := acceptanceOf(record.Fail, "a=warn b=unknown")
-	a.Said = &Conclusion{Verdict: record.Fail, Nodes: "summary", Next: "step"}
+	a.Conclusion = Conclusion{Verdict: record.Fail, Nodes: "summary", Next: "step"}
 	got := a.Verdicts()
 	for i := range got {
 		got[i].Subject = ""
@@ -42,11 +42,11 @@ func TestEveryStoredVerdictIsValidated(t *testing.T) {
 		stored Acceptance
 		valid  bool
 	}{
-		"without a conclusion": {acceptanceOf(record.Fail, "a=pass b=fail"), true},
-		"with a conclusion":    {Acceptance{Verdict: record.Pass, Said: &Conclusion{Verdict: record.Warn}}, true},
+		"without a conclusion": {Acceptance{Verdict: record.Pass}, false},
+		"with a conclusion":    {Acceptance{Verdict: record.Pass, Conclusion: Conclusion{Verdict: record.Warn}}, true},
 		"of the set":           {acceptanceOf("good", "a=pass"), false},
 		"of a node":            {acceptanceOf(record.Pass, "a=pass b=good c=pass"), false},
-		"of the conclusion":    {Acceptance{Verdict: record.Pass, Said: &Conclusion{Verdict: "good"}}, false},
+		"of the conclusion":    {Acceptance{Verdict: record.Pass, Conclusion: Conclusion{Verdict: "good"}}, false},
 	} {
 		if err := c.stored.Check(); (err == nil) != c.valid {
 			t.Errorf("%s: %v", name, err)
@@ -54,32 +54,10 @@ func TestEveryStoredVerdictIsValidated(t *testing.T) {
 	}
 }
 
-// The nodes and the gap have numbers for names.
-func TestCountsOfAnAcceptance(t *testing.T) {
-	for name, c := range map[string]struct {
-		verdict     record.Verdict
-		nodes, gaps string
-		numbers     string
-	}{
-		"a warning passes":         {record.Warn, "11=pass 12=warn 13=pass", "", "3 3"},
-		"a failed node is named":   {record.Fail, "11=pass 12=fail 13=pass", "", "1 3 12"},
-		"failed and unknown nodes": {record.Fail, "11=fail 12=unknown 13=fail 14=pass", "", "2 4 11 13 1"},
-		"only the set failed":      {record.Fail, "11=pass 12=pass", "", "2"},
-		"a gap qualifies a pass":   {record.Unknown, "11=pass 12=unknown 13=unknown", "99", "1 3 2 99"},
-		"no pass to qualify":       {record.Unknown, "11=unknown", "99", "0 1 1"},
-	} {
-		a := acceptanceOf(c.verdict, c.nodes)
-		a.Gaps = strings.Fields(c.gaps)
-		if got := a.Conclusion(); got.Verdict != c.verdict || numbersIn(got.Nodes) != c.numbers {
-			t.Errorf("%s: %+v, want the numbers %s", name, got, c.numbers)
-		}
-	}
-}
-
 func TestLaterAcceptancesTakeTheNextStep(t *testing.T) {
 	day := func(n int, nodes string) Acceptance {
 		a := acceptanceOf(record.Fail, nodes)
-		a.Said = &Conclusion{Nodes: fmt.Sprint(n), Speed: "speed", Limit: "limit", Next: "+"}
+		a.Conclusion = Conclusion{Nodes: fmt.Sprint(n), Speed: "speed", Limit: "limit", Next: "+"}
 		if n > 0 {
 			a.Time = time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC)
 		}

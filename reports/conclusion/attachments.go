@@ -88,7 +88,7 @@ func (a *Attachments) Conclude(results []record.Result) Conclusion {
 	var c Conclusion
 	switch {
 	case worst != nil:
-		c = worst.Conclusion()
+		c = worst.Conclusion
 	case a.Said != nil:
 		c = *a.Said
 	case len(a.Findings) > 0:

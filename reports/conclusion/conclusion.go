@@ -71,8 +71,8 @@ func (c *Conclusion) statesFailure() bool { return c.Verdict == record.Fail && c
 
 const failPrefix = "FAIL: "
 
-// withVerdict returns a conclusion whose first line states its verdict and the reason.
-func withVerdict(v record.Verdict, reason string) (c Conclusion) {
+// WithVerdict returns a conclusion whose first line states its verdict and the reason.
+func WithVerdict(v record.Verdict, reason string) (c Conclusion) {
 	if v == record.Fail {
 		c.Fail(reason)
 		return c

@@ -54,7 +54,7 @@ func Tally(fs []record.Finding) string { return record.Tally(findingmerge.Findin
 // FromFindings summarizes the findings of checks. next is the step to suggest if no finding has a remedy, or "".
 func FromFindings(fs []record.Finding, next string) Conclusion {
 	worst := record.Worst(fs)
-	c := withVerdict(worst, readiness(worst, fs))
+	c := WithVerdict(worst, readiness(worst, fs))
 	c.Propose(StepGoOn, next)
 	if len(fs) == 0 {
 		return c

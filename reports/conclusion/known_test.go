@@ -225,6 +225,9 @@ func TestVerdictOfAttachments(t *testing.T) {
 	wrong.Wrong = new(int64(1))
 	pass, warn := []record.Finding{{Verdict: record.Pass}}, []record.Finding{{Verdict: record.Pass}, {Verdict: record.Warn}}
 	accepted := []Acceptance{{Verdict: record.Pass}, {Verdict: record.Unknown}, {Verdict: record.Pass}}
+	for i := range accepted {
+		accepted[i].Conclusion.Verdict = accepted[i].Verdict
+	}
 	for name, c := range map[string]struct {
 		attached Attachments
 		results  []record.Result

@@ -157,7 +157,7 @@ func (e *Ends) MarkFailed(results []record.Result) {
 		if r := &results[i]; r.Error == "" && r.Stated != nil {
 			stated := *r.Stated // records may share it
 			stated.Failure, r.Stated = cause, &stated
-			r.Notes = append(slices.Clip(r.Notes), record.LogFailureNote+cause)
+			r.Notes = append(slices.Clip(r.Notes), "the imported log FAILED: "+cause)
 		}
 	}
 }

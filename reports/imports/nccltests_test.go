@@ -510,8 +510,8 @@ func TestAnImportRecordsItsThreadsAndGPUs(t *testing.T) {
 			}
 		}
 	}
-	if _, records := importText(t, newHead+sweepOf(8, 100)); records[0].RankLayout() != "" {
-		t.Errorf("a log without a banner has the layout %q", records[0].RankLayout())
+	if _, records := importText(t, newHead+sweepOf(8, 100)); records[0].Layout != "" {
+		t.Errorf("a log without a banner has the layout %q", records[0].Layout)
 	}
 }
 

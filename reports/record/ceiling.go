@@ -69,16 +69,14 @@ func (r *Result) Ceiling() Ceiling {
 
 // LineRate returns the part of a node's line rate that one group has. It is zero if it is unknown.
 func (r *Result) LineRate() LineRate {
-	switch l, t := r.Limit, r.traffic(); {
+	switch l, t := r.Limit, r.Traffic(); {
 	case l == nil:
 		return LineRate{}
 	case l.Line.GBps > 0:
 		return l.Line
-	case l.includesNetwork() && t.spansNodes() && !r.OneMachine: // a file of an older release
-		return LineRate{GBps: (l.GBps - l.Rate) * float64(t.Ranks) / float64(t.Nodes)}
 	case !l.IsLineRate():
 		return LineRate{}
-	case l.Rate > 0 && t.spansNodes():
+	case l.Rate > 0 && t.SpansNodes():
 		return LineRate{GBps: l.Rate}.Among(float64(r.Groups*t.Nodes) / float64(max(1, r.Nodes)))
 	default: // a test of ports, or a file without Rate
 		return LineRate{GBps: l.GBps / t.idealGain()}
@@ -88,12 +86,12 @@ func (r *Result) LineRate() LineRate {
 // IdealBound returns the busbw of an ideal algorithm at the line rate. ok is false unless that is above the line rate.
 func (r *Result) IdealBound() (gbps float64, ok bool) {
 	line := r.LineRate().GBps
-	gbps = line * r.traffic().idealGain()
+	gbps = line * r.Traffic().idealGain()
 	return gbps, IsLowerRate(line, gbps)
 }
 
-// traffic describes one group of r. It is zero unless r is a collective.
-func (r *Result) traffic() Traffic {
+// Traffic describes one group of r. It is zero unless r is a collective.
+func (r *Result) Traffic() Traffic {
 	op, err := schedule.ParseOp(r.Op)
 	switch {
 	case err != nil || r.Scope == PairScope:
@@ -108,7 +106,7 @@ func (r *Result) traffic() Traffic {
 
 // gainOfAlgorithm returns the busbw at a line rate of 1, and Ceiling.Algorithm.
 func (r *Result) gainOfAlgorithm() (gain float64, algorithm string) {
-	t := r.traffic()
+	t := r.Traffic()
 	if !t.dependsOnAlgorithm() {
 		return t.idealGain(), ""
 	}
@@ -156,8 +154,8 @@ func (m *Measurement) LimitText() string {
 
 func (m *Measurement) lineRateText() string {
 	text := Ceiling{Line: m.LineRate()}.String()
-	t := m.traffic()
-	switch hasSeveralPerNode := t.spansNodes() && t.Ranks > t.Nodes; {
+	t := m.Traffic()
+	switch hasSeveralPerNode := t.SpansNodes() && t.Ranks > t.Nodes; {
 	case m.LineRate().OneRank:
 		return text + " for the one rank that receives"
 	case hasSeveralPerNode && m.Groups*t.Nodes > m.Nodes:
@@ -185,7 +183,7 @@ func (m *Measurement) WhyAboveRing() string {
 	if !ok || m.ExceedsRatedLimit() {
 		return ""
 	}
-	c, t := m.Ceiling(), m.traffic()
+	c, t := m.Ceiling(), m.Traffic()
 	if c.Line.GBps == 0 {
 		if allowed, why := m.AllowanceOverLimit(); share > 1 && share <= allowed {
 			return "over 100 % is possible: " + why

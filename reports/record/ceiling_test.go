@@ -58,7 +58,7 @@ func TestCeilingOfAlgorithms(t *testing.T) {
 func TestCeilingIsOfTheNarrowestLink(t *testing.T) {
 	for algorithm, want := range map[string]float64{"ring": 400, "tree": 500} {
 		r := onPortsOf400(schedule.AllReduce, algorithm, 2, 390)
-		r.Limit = &record.Limit{Name: record.NVLinkLimit, GBps: 500, Rate: 450}
+		r.Limit = &record.Limit{Name: record.NVLinkLimit, GBps: 500, Rate: 450, Line: record.LineRate{GBps: 400}}
 		if got := r.Ceiling().GBps; got != want {
 			t.Errorf("%s: %g GB/s, expected %g", algorithm, got, want)
 		}

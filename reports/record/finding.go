@@ -136,8 +136,8 @@ type Evidence struct {
 	Value string `json:"value"`
 }
 
-// IsConfidence reports whether e holds the confidence of its finding. Files of earlier releases call it "sureness".
-func (e Evidence) IsConfidence() bool { return e.From == "confidence" || e.From == "sureness" }
+// ConfidenceEvidence is the From of the evidence that holds the confidence of its finding.
+const ConfidenceEvidence = "confidence"
 
 // Verdicts lists all verdicts, most severe first. It must not be modified.
 var Verdicts = []Verdict{Fail, Warn, Unknown, Pass, NA}

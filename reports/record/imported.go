@@ -14,6 +14,11 @@ const FromTraining = ImportedSource + "NCCL Inspector"
 // IsImported reports whether another tool measured r.
 func (r *Result) IsImported() bool { return strings.HasPrefix(r.Source, ImportedSource) }
 
+// IsOfNCCLTests reports whether r was imported from a log of nccl-tests or rccl-tests.
+func (r *Result) IsOfNCCLTests() bool {
+	return r.Source == ImportedSource+"nccl-tests" || r.Source == ImportedSource+"rccl-tests"
+}
+
 // IsOfRunOrImport reports whether r is from a run or a log. Other commands judge their own results, or slow them on purpose.
 func (r *Result) IsOfRunOrImport() bool { return r.IsImported() || r.Verb == RunVerb }
 

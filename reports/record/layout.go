@@ -11,12 +11,3 @@ const (
 
 // Layouts returns the values of Result.Layout that busbw can run.
 func Layouts() []string { return []string{Processes, Threads} }
-
-// RankLayout returns the Layout of a measurement on NCCL or of a log that shows one, and "" for any other result. Releases
-// that recorded none had threads.
-func (r *Result) RankLayout() string {
-	if r.Layout == "" && r.OnNCCL() && !r.IsImported() && !r.IsPrediction() {
-		return Threads
-	}
-	return r.Layout
-}

@@ -114,13 +114,14 @@ func (l *Limit) String() string {
 // Label returns the name of the limit. A group on several nodes can exceed the rate of the link between a node's
 // GPUs by each rank's share of the network, and the label then includes the network.
 func (l *Limit) Label() string {
-	if l.includesNetwork() {
+	if l.IncludesNetwork() {
 		return l.Name + " + network"
 	}
 	return textfmt.SanitizeCell(l.Name)
 }
 
-func (l *Limit) includesNetwork() bool { return l.IsPeerLink() && l.Rate > 0 && l.GBps > 1.001*l.Rate }
+// IncludesNetwork reports whether GBps adds a share of the network to the link between GPUs.
+func (l *Limit) IncludesNetwork() bool { return l.IsPeerLink() && l.Rate > 0 && l.GBps > 1.001*l.Rate }
 
 // IsPeerLink reports whether the limit is the link between the GPUs of a node.
 func (l *Limit) IsPeerLink() bool {

@@ -20,7 +20,8 @@ const Format = 1
 // Result is one size of one operation in one launch. It is stored as one line of JSON. Times are stored and
 // bandwidths are derived. A value that does not apply or was not measured is absent, never zero.
 type Result struct {
-	Format    int       `json:"format"` // version of the record format
+	Format    int       `json:"format"`             // version of the record format
+	Revision  int       `json:"revision,omitempty"` // see Revision; package store sets it
 	Time      time.Time `json:"time,omitzero"`
 	Ended     time.Time `json:"ended,omitzero"`    // absent in files of older releases
 	Run       string    `json:"run"`               // id of the busbw run
@@ -57,7 +58,7 @@ type Result struct {
 	Alone     bool       `json:"alone,omitempty"`      // a watch or soak has repeated this pair, which was slow in the same round
 	PairPorts *PairPorts `json:"pair_ports,omitempty"` // PairScope; absent before 0.9, and if only NCCL knows the ports
 
-	Layout string `json:"layout,omitempty"` // NCCL engine: Processes or Threads; see RankLayout
+	Layout string `json:"layout,omitempty"` // NCCL engine: Processes or Threads; in an import, absent unless the log shows it
 
 	Schedules int     `json:"schedule_version,omitempty"` // native engine: ScheduleVersion; absent in earlier releases
 	NICs      *NICUse `json:"nics,omitempty"`             // absent unless a group spans nodes and has several NICs on one

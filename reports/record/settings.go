@@ -9,7 +9,7 @@ import (
 )
 
 // MergeDefaults makes Config the settings that r was measured with: it adds the variables of the nodes to those of the job.
-// It is for new and for stored results, of which earlier releases kept the values of files only in Defaults. r must have its Hosts.
+// r must have its Hosts.
 func (r *Result) MergeDefaults() {
 	if len(r.Defaults) == 0 {
 		return

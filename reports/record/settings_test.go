@@ -60,12 +60,3 @@ func TestWhatNodesCannotChange(t *testing.T) {
 		}
 	}
 }
-
-func TestLinkTestsOfEarlierReleases(t *testing.T) {
-	r := Result{Verb: LinkVerb, Engine: NativeEngine, Source: "busbw 0.13+669074dd", Hosts: []string{"a", "b"},
-		Config: map[string]string{"NCCL_IB_TC": "0"}, Effective: map[string]string{"NCCL_IB_TC": "106 by /etc/nccl.conf"}}
-	r.UpgradeLinkDefaults()
-	if r.MergeDefaults(); r.Config["NCCL_IB_TC"] != "106" {
-		t.Error(r.Config)
-	}
-}

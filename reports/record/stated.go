@@ -48,6 +48,14 @@ type Stated struct {
 	StepFactor int64 `json:"step_factor,omitempty"`
 }
 
+// LogFailure returns why the log failed from which r was imported, or "".
+func (r *Result) LogFailure() string {
+	if r.Stated == nil {
+		return ""
+	}
+	return r.Stated.Failure
+}
+
 // A Lack is a part that is missing from a log.
 type Lack string
 

@@ -47,17 +47,18 @@ func (t Traffic) UsesOneRank() bool {
 	return (t.Op == schedule.SendRecv || t.Op == schedule.Gather) && t.Nodes > 1 && t.Ranks > t.Nodes
 }
 
-func (t Traffic) spansNodes() bool { return t.Nodes > 1 && t.Ranks >= t.Nodes }
+// SpansNodes reports whether the group has ranks on several nodes.
+func (t Traffic) SpansNodes() bool { return t.Nodes > 1 && t.Ranks >= t.Nodes }
 
 // dependsOnAlgorithm reports whether a ring sends more between nodes than it must, if a node has several ranks.
 func (t Traffic) dependsOnAlgorithm() bool {
 	isRing := t.Op == schedule.AllReduce || t.Op == schedule.AllGather || t.Op == schedule.ReduceScatter
-	return isRing && t.spansNodes()
+	return isRing && t.SpansNodes()
 }
 
 // gainAt returns the busbw at a line rate of 1, if the busiest node sends or receives so much.
 func (t Traffic) gainAt(bytes float64) float64 {
-	if factor, ok := t.Op.BusFactor(t.Ranks); ok && t.spansNodes() {
+	if factor, ok := t.Op.BusFactor(t.Ranks); ok && t.SpansNodes() {
 		return factor / bytes
 	}
 	return 1

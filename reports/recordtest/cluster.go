@@ -64,7 +64,7 @@ func (c GPUCluster) Result(scope, engine string, bytes int64) record.Result {
 		r.Ranks, r.Link, r.Algorithm, r.Limit = c.nodes*c.GPUs, "cuda+verbs", "hierarchical", &nic
 		nic.GBps = nic.Rate
 		if c.nodes == 2 {
-			nvlink.GBps += portGBps
+			nvlink.GBps, nvlink.Line = nvlink.GBps+portGBps, record.LineRate{GBps: nic.Rate}
 			r.Limit = &nvlink
 		}
 		busbw, channels = 42*float64(c.GPUs), "NET/IB/0/GDRDMA × 16, P2P/CUMEM × 16"
@@ -74,7 +74,7 @@ func (c GPUCluster) Result(scope, engine string, bytes int64) record.Result {
 		if c.mnnvl && scope != record.IntraScope {
 			busbw, channels, r.Limit = 0.75*c.nvlink, "P2P/MNNVL × 32", nil
 		}
-		r.Algorithm, r.Link = record.NCCLEngine, record.LinkNCCL
+		r.Algorithm, r.Link, r.Layout = record.NCCLEngine, record.LinkNCCL, record.Processes
 		r.Effective[record.NCCLAlgorithm], r.Effective[record.NCCLTransports], r.Effective[record.NCCLVersion] = "Ring",
 			channels, "2.28.3"
 	} else if scope != record.IntraScope {

@@ -12,7 +12,7 @@ import (
 func Random(r *rand.Rand) record.Result {
 	var res record.Result
 	fillRandom(r, reflect.ValueOf(&res).Elem())
-	res.Format = record.Format
+	res.Format, res.Revision = record.Format, record.Revision
 	res.Op = "all_reduce"
 	res.Ranks = 1 + r.IntN(8)
 	res.Nodes, res.Groups = r.IntN(4), r.IntN(4)
@@ -53,7 +53,6 @@ func Random(r *rand.Rand) record.Result {
 		res.Hosts = []string{"a", "b", "c"}
 		res.PortFaults[i].Node = i % 3
 	}
-	res.UpgradeTiming() // as reading does
 	if res.Split != nil {
 		res.Nodes = max(res.Nodes, 1)
 		res.Split = &record.Split{Rule: "AND 0x7", Nodes: res.Nodes}
@@ -68,8 +67,6 @@ func Random(r *rand.Rand) record.Result {
 	if res.Staged != nil {
 		*res.Staged = min(*res.Staged, 1)
 	}
-	res.UpgradeTiming() // as readers do
-	res.MergeDefaults()
 	if len(res.Config) == 0 { // a file does not tell an empty map from none
 		res.Config, res.Defaults = nil, nil
 	}

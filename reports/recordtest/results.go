@@ -12,7 +12,8 @@ import (
 // Sample returns a plausible all_reduce result with the given times.
 func Sample(scope, algorithm string, ranks int, bytes int64, seconds ...float64) record.Result {
 	return record.Result{
-		Format: record.Format, Time: time.Date(2026, 11, 30, 10, 15, 0, 0, time.UTC), Run: "20261130-101500-3f2a",
+		Format: record.Format, Revision: record.Revision,
+		Time: time.Date(2026, 11, 30, 10, 15, 0, 0, time.UTC), Run: "20261130-101500-3f2a",
 		Op: "all_reduce", Algorithm: algorithm, Engine: "native", Scope: scope,
 		Link:   map[string]string{"intra": "memory", "cross": "tcp"}[scope],
 		Memory: "host", Dtype: "float", Redop: "sum", Ranks: ranks, Nodes: 2, Groups: 1, Bytes: bytes, Count: bytes / 4,
@@ -35,7 +36,8 @@ func Measured(op, algorithm, scope string, ranks, nodes int, bytes int64, n int)
 	rng := rand.New(rand.NewPCG(uint64(bytes), uint64(ranks)))
 	base := 5e-6 + float64(bytes)/2e9
 	r := record.Result{
-		Format: record.Format, Time: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Run: "r1", Op: op,
+		Format: record.Format, Revision: record.Revision,
+		Time: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), Run: "r1", Op: op,
 		Algorithm: algorithm, Engine: "native", Scope: scope,
 		Link: map[string]string{"intra": "memory", "cross": "tcp", "global": "memory+tcp"}[scope], Memory: "host",
 		Dtype: "float", Redop: "sum",
@@ -203,7 +205,8 @@ func LinkTests(slow string) []record.Result {
 
 // Imported returns a row of nccl-tests, which has only a mean, after edit was applied to it.
 func Imported(edit func(*record.Result)) record.Result {
-	r := record.Result{Format: record.Format, Run: "log#1", Op: "all_reduce", Engine: "nccl", Memory: "cuda",
+	r := record.Result{Format: record.Format, Revision: record.Revision,
+		Run: "log#1", Op: "all_reduce", Engine: "nccl", Memory: "cuda",
 		Dtype: "float", Redop: "sum", Ranks: 8, Groups: 1, Bytes: 1 << 20, Count: 1 << 18,
 		Mode: "pipelined", Aggregate: 1, Seconds: []float64{1e-3}, Wrong: new(int64(0)), Source: "imported: nccl-tests",
 		Stated: &record.Stated{Time: record.StatedMean, Busbw: new(1.84)}}

@@ -217,11 +217,11 @@ func acceptanceRows(rows [][2]string, a *conclusion.Attachments) [][2]string {
 	worst := a.WorstAcceptance()
 	if len(a.Accepted) > 1 {
 		heading := fmt.Sprintf("%d acceptances; the tables show the worst, the %s", len(a.Accepted), worst.Title())
-		if rows[0][1] != worst.Conclusion().Nodes { // other files or a profile add to them
+		if rows[0][1] != worst.Conclusion.Nodes { // other files or a profile add to them
 			heading = rows[0][1] + "; " + heading
 		}
 		ofAll := sliceutil.Filter(rows, func(r [2]string) bool {
-			isStepOfOtherFile := r[0] == conclusion.NextLabel && r[1] != worst.Conclusion().Next
+			isStepOfOtherFile := r[0] == conclusion.NextLabel && r[1] != worst.Conclusion.Next
 			return r[0] == conclusion.UnjudgedLabel || isStepOfOtherFile
 		})
 		rows = append([][2]string{{conclusion.ResultLabel, heading}}, ofAll...)
@@ -315,7 +315,7 @@ func pageCauses(a *conclusion.Attachments) (out []pageCause) {
 			c.What += ", expected " + textfmt.Printable(f.Want)
 		}
 		for _, e := range f.Evidence {
-			if e.IsConfidence() {
+			if e.From == record.ConfidenceEvidence {
 				c.Confidence = textfmt.SanitizeCell(e.Value)
 				continue
 			}

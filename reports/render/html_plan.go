@@ -70,8 +70,7 @@ func pagePlans(results []record.Result) (plans []pagePlan) {
 	}
 	var predicted, others []record.Result
 	for _, r := range results {
-		if r.IsPrediction() {
-			r.Model = cmp.Or(r.Model, &record.Model{Engine: record.NativeEngine}) // of an earlier release
+		if r.IsPrediction() && r.Model != nil {
 			predicted = append(predicted, r)
 		} else if r.Scope == record.GlobalScope || r.Scope == record.IntraScope {
 			others = append(others, r)

@@ -202,7 +202,7 @@ func (t NCCLTest) origin() string {
 		textfmt.SanitizeCell(m.Source), textfmt.SanitizeCell(m.Engine), textfmt.SanitizeCell(m.RequestedAlgorithm()),
 		textfmt.SanitizeCell(m.Scope), textfmt.SanitizeCell(m.Link), textfmt.SanitizeCell(m.Mode),
 		groupsText(&m.Result), m.Timing())
-	if layout := m.RankLayout(); layout != "" {
+	if layout := m.Layout; layout != "" {
 		text += "; layout: " + textfmt.SanitizeCell(layout)
 	}
 	return text
@@ -213,7 +213,7 @@ func threadsAndGPUs(m *record.Measurement) (threads, gpus int) {
 	switch {
 	case m.Stated != nil && m.Stated.Threads > 0:
 		return int(m.Stated.Threads), int(m.Stated.GPUsPerThread)
-	case m.RankLayout() == record.Threads:
+	case m.Layout == record.Threads:
 		return ranksOnEachNode(&m.Result), 1
 	}
 	return 1, 1

@@ -148,7 +148,7 @@ func writeAttachments(w io.Writer, name string, a *conclusion.Attachments) error
 
 // acceptanceText returns the summary of an acceptance and its nodes by verdict.
 func acceptanceText(a *conclusion.Acceptance) string {
-	lines := []string{"acceptance: " + textfmt.SanitizeText(a.Conclusion().Nodes)}
+	lines := []string{"acceptance: " + textfmt.SanitizeText(a.Conclusion.Nodes)}
 	for _, v := range record.Verdicts {
 		if names := a.NodesWith(v); len(names) > 0 {
 			lines = append(lines, fmt.Sprintf("  %-8s %s", v, textfmt.Names(names)))

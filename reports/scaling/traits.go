@@ -108,7 +108,7 @@ func wordsOf(r *record.Result, machines map[launchSite]*kindWords) (all kindWord
 		all.set(tool, "", r.Source)
 		all.set(gpuModel, "", inventoryValues(r, record.ItemGPU)) // only if they are mixed
 	} else { // a series of logs often has -g 8 on one node, and a process for each GPU on more
-		all.set(layout, "", r.RankLayout())
+		all.set(layout, "", r.Layout)
 	}
 	switch {
 	case r.Model != nil:

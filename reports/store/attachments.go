@@ -65,24 +65,24 @@ func ParseAttachments(text []byte, name string) (a conclusion.Attachments, err e
 	var doc struct {
 		record.Details // accept only
 
-		Verdict  record.Verdict         `json:"verdict"` // accept only
-		Said     *conclusion.Conclusion `json:"conclusion"`
-		Gaps     []string               `json:"not_established"`
-		Findings []record.Finding       `json:"findings"`
-		Set      []record.Finding       `json:"set"` // accept only: findings on all nodes together
-		Nodes    []json.RawMessage      `json:"nodes"`
-		Odd      []string               `json:"odd"`
-		Run      string                 `json:"run"`
-		Time     time.Time              `json:"time"`
-		Profile  string                 `json:"profile"`
-		Causes   []record.Diagnosis     `json:"diagnoses"`
+		Revision int                   `json:"revision"` // accept only
+		Verdict  record.Verdict        `json:"verdict"`  // accept only
+		Said     conclusion.Conclusion `json:"conclusion"`
+		Gaps     []string              `json:"not_established"`
+		Findings []record.Finding      `json:"findings"`
+		Set      []record.Finding      `json:"set"` // accept only: findings on all nodes together
+		Nodes    []json.RawMessage     `json:"nodes"`
+		Odd      []string              `json:"odd"`
+		Run      string                `json:"run"`
+		Time     time.Time             `json:"time"`
+		Profile  string                `json:"profile"`
+		Causes   []record.Diagnosis    `json:"diagnoses"`
 	}
 	if err := json.Unmarshal(text, &doc); err != nil {
 		return a, fmt.Errorf("%s: expected the JSON output of busbw check, topo or accept: %w", name, err)
 	}
-	doc.UpgradeTests()
 	a.Findings, a.Odd, a.Diagnoses = append(doc.Findings, doc.Set...), doc.Odd, doc.Causes
-	accepted := conclusion.Acceptance{Profile: doc.Profile, Verdict: doc.Verdict, Gaps: doc.Gaps, Said: doc.Said, Details: doc.Details}
+	accepted := conclusion.Acceptance{Profile: doc.Profile, Verdict: doc.Verdict, Gaps: doc.Gaps, Conclusion: doc.Said, Details: doc.Details}
 	accepted.Run, accepted.Time, accepted.Unverified = doc.Run, doc.Time, map[string]bool{}
 	for i, raw := range doc.Nodes {
 		var node struct {
@@ -114,13 +114,13 @@ func ParseAttachments(text []byte, name string) (a conclusion.Attachments, err e
 		}
 	}
 	if doc.Verdict != "" && len(accepted.Nodes) > 0 {
-		if err := accepted.Check(); err != nil {
-			return a, fmt.Errorf("%s: %w", name, err)
-		}
-		if accepted.Details.HostNames == nil {
-			accepted.Details.HostNames = hostNamesInFindings(accepted.Nodes, a.Findings)
-		}
 		a.Accepted = append(a.Accepted, accepted)
+	}
+	migrateReport(doc.Revision, &a)
+	for i := range a.Accepted {
+		if err := a.Accepted[i].Check(); err != nil {
+			return conclusion.Attachments{}, fmt.Errorf("%s: %w", name, err)
+		}
 	}
 	for i := range a.Findings {
 		if !slices.Contains(record.Verdicts, a.Findings[i].Verdict) {

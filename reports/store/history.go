@@ -129,7 +129,7 @@ func commandOf(r *record.Result) string {
 	case r.Engine == record.ModelEngine:
 		return "plan"
 	}
-	return record.RunVerb // older releases stored no verb
+	return record.RunVerb
 }
 
 func readIndex(dir string) (all []record.HistoryEntry) {

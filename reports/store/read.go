@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
+	"busbw/reports/record/migrate"
 	"busbw/reports/textio"
 )
 
@@ -27,7 +28,7 @@ const (
 const longLine = "longer than 32 MiB"
 
 // ReadFile reads the results in a file, or in standard input if name is "-". The file holds JSON lines, plain or
-// compressed, whatever its name. It may have been reformatted, for example by jq.
+// compressed, whatever its name. It may have been reformatted, for example by jq. Each record is migrated to today's revision.
 //
 // An invalid record, or a last record that was cut off, is skipped with a warning ("file:line: reason"). A newer record
 // format, a damaged file and a file that exceeds the size limits are errors. The results before an error are returned.
@@ -162,11 +163,11 @@ func decode(line []byte) (res record.Result, err error) {
 	// The budget counts lengths, so release the capacity that decoding has left over.
 	res.Seconds, res.RankP50, res.Pairs = slices.Clone(res.Seconds), slices.Clone(res.RankP50), slices.Clone(res.Pairs)
 	res.RankMean = slices.Clone(res.RankMean)
-	res.UpgradeTiming()
-	res.UpgradeGaps()
-	res.UpgradeLinkDefaults()
-	res.MergeDefaults()
-	return res, res.Check()
+	if err := res.Check(); err != nil {
+		return res, err
+	}
+	migrate.Record(&res)
+	return res, nil
 }
 
 // truncatedError is the error for a compressed file that ends within a frame, as it does after an interrupted run.

@@ -283,9 +283,9 @@ func (w *Writer) CloseOrRemove() error {
 	return errors.Join(os.Remove(w.name), atomicfile.Unlock(w.file))
 }
 
-// Encode returns r as it is stored: one line of JSON in the current format, with secrets redacted.
+// Encode returns r as it is stored: one line of JSON in the current format and revision, with secrets redacted.
 func Encode(r record.Result) ([]byte, error) {
-	r.Format = record.Format
+	r.Format, r.Revision = record.Format, max(r.Revision, record.Revision)
 	r.Config = record.Redact(r.Config)
 	line, err := []byte(nil), error(nil)
 	if r.Stated != nil {

@@ -11,6 +11,7 @@ import (
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/store"
 )
 
 // passed returns an acceptance of the nodes from gpu<first> on. Each has a port of 48 GB/s and a latency of 2 µs.
@@ -43,10 +44,14 @@ func (s *Side) cell(node, column int) *record.NodeCell {
 
 // list puts a collective on the screen, as release 0.8 stored it.
 func (s *Side) list(limit, heading string, gbps float64) {
-	s.Report.Details.Collectives = append(s.Report.Details.Collectives, record.ClusterResult{
-		NodeTest: record.NodeTest{Name: limit, Heading: heading, Unit: "GB/s"}, NodeCell: record.NodeCell{Value: gbps, Verdict: record.Pass},
-	})
-	s.Report.Details.UpgradeTests()
+	text := fmt.Sprintf(`{"verdict":"pass","nodes":[{"verdict":"pass"}],"collectives":[{"heading":%q}]}`, heading)
+	stored, err := store.ParseAttachments([]byte(text), "report.json")
+	if err != nil {
+		panic(err)
+	}
+	listed := stored.Accepted[0].Details.Collectives[0]
+	listed.Name, listed.Unit, listed.NodeCell = limit, "GB/s", record.NodeCell{Value: gbps, Verdict: record.Pass}
+	s.Report.Details.Collectives = append(s.Report.Details.Collectives, listed)
 }
 
 // measure stores an all_reduce over two nodes on NCCL.

@@ -51,7 +51,7 @@ func (c *Comparison) setback() (text, remedy string) {
 	if !c.noLongerPasses() && !slices.ContainsFunc(c.moves, move.isForTheWorse) {
 		return "", ""
 	}
-	own := variant.Report.Conclusion() // for example, it was interrupted
+	own := variant.Report.Conclusion // for example, it was interrupted
 	return variant.Label + ": " + textfmt.SanitizeText(strings.TrimSuffix(own.Nodes+"; "+own.Behind, "; ")), ""
 }
 

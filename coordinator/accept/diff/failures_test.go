@@ -48,7 +48,7 @@ func TestNewFailureComesFirst(t *testing.T) {
 
 func TestSetbackWithoutAListedFailure(t *testing.T) {
 	a, b := passed("a", 0, 2), passed("b", 0, 2)
-	b.Report.Verdict, b.Report.Said = record.Unknown, &conclusion.Conclusion{Nodes: "INCOMPLETE: interrupted"}
+	b.Report.Verdict, b.Report.Conclusion = record.Unknown, conclusion.Conclusion{Nodes: "INCOMPLETE: interrupted"}
 	if end := Compare(a, b, 0.02).Conclude(); !strings.Contains(end.Rows()[0][1], "interrupted") {
 		t.Errorf("%q", end.Rows())
 	}

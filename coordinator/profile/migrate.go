@@ -6,6 +6,15 @@ import (
 	"unicode"
 )
 
+// migrate restates a decoded profile of an earlier release in today's terms. Profiles are written by hand, and so have no revision.
+func (p *Profile) migrate() {
+	p.takeEFAFromName()
+	for i := range p.Limits {
+		l := &p.Limits[i] // releases before 0.10 learned from medians, and only the source shows that
+		l.ofMedians = l.isForPairBandwidth() && strings.HasPrefix(l.Source, learnedFrom) && !strings.Contains(l.Source, byMeans)
+	}
+}
+
 // takeEFAFromName sets the fabric of a profile for EFA from release 0.3, which had no such key and took it from a word of the name.
 func (p *Profile) takeEFAFromName() {
 	if p.NICs == nil || p.NICs.Link != "" || p.NICs.Fabric != "" {
