@@ -127,14 +127,13 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 	var ofFabric []record.Finding
 	lacksCables := make([]bool, len(texts))
 	for i, t := range texts {
-		before := len(found) + len(fromSwitches)
-		found = append(found, cables.ParseFabric(t.text)...)
-		ofFabric = slices.Concat(ofFabric, cables.Uplinks(t.text), cables.Unconfigured(t.text))
-		for node, part := range capture.ByNode(t.text) {
-			found = append(found, cables.ParseLLDP(cmp.Or(node, t.name), part)...)
-			fromSwitches = append(fromSwitches, cables.ParseSwitchLLDP(cmp.Or(node, t.name), part)...)
+		ofNodes, ofSwitches, err := t.parseCables()
+		if err != nil {
+			return err
 		}
-		lacksCables[i] = len(found)+len(fromSwitches) == before
+		found, fromSwitches = append(found, ofNodes...), append(fromSwitches, ofSwitches...)
+		ofFabric = slices.Concat(ofFabric, cables.Uplinks(t.text), cables.Unconfigured(t.text))
+		lacksCables[i] = len(ofNodes)+len(ofSwitches) == 0
 	}
 	found = cables.Merge(found, fromSwitches)
 	if len(found) == 0 {
@@ -176,7 +175,7 @@ func (f *mapFlags) save(now []cables.Cable, nodes []record.Topology, errs io.Wri
 ) (kept []cables.Cable, changes []cables.Change, err error) {
 	kept = now
 	if _, err := os.Stat(f.file); err == nil && !atomicfile.IsStream(f.file) {
-		before, err := f.readPrevious(errs)
+		before, err := f.readPrevious()
 		if err != nil {
 			return nil, nil, err
 		}
@@ -195,9 +194,8 @@ func (f *mapFlags) save(now []cables.Cable, nodes []record.Topology, errs io.Wri
 }
 
 // readPrevious reads the map that the new one replaces.
-func (f *mapFlags) readPrevious(errs io.Writer) ([]cables.Cable, error) {
-	text, warnings, err := textio.ReadNames(f.file, cables.MaxFileBytes)
-	warn(errs, warnings)
+func (f *mapFlags) readPrevious() ([]cables.Cable, error) {
+	text, err := textio.ReadFile(f.file, cables.MaxFileBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +205,7 @@ func (f *mapFlags) readPrevious(errs io.Writer) ([]cables.Cable, error) {
 
 func mapKind() atomicfile.Kind {
 	return atomicfile.Kind{Name: "a cable map", Matches: func(path string) bool {
-		text, _, err := textio.ReadNames(path, cables.MaxFileBytes)
+		text, err := textio.ReadFile(path, cables.MaxFileBytes)
 		return err == nil && cables.IsMap(text)
 	}}
 }
@@ -223,7 +221,27 @@ func copyFile(w io.Writer, name string) error {
 }
 
 // namedText is a file's content, and the name of its node and device.
-type namedText struct{ name, text string }
+type namedText struct{ path, name, text string }
+
+// parseCables returns the cables that a text shows from the side of nodes or of the fabric, and from that of switches.
+func (t namedText) parseCables() (found, fromSwitches []cables.Cable, err error) {
+	found = cables.ParseFabric(t.text)
+	for node, part := range capture.ByNode(t.text) {
+		ofNode, ofSwitch := cables.ParseLLDP(cmp.Or(node, t.name), part), cables.ParseSwitchLLDP(cmp.Or(node, t.name), part)
+		if err := textio.CheckNameInPath(t.path, t.name); err != nil && node == "" && len(ofNode)+len(ofSwitch) > 0 {
+			return nil, nil, err
+		}
+		found, fromSwitches = append(found, ofNode...), append(fromSwitches, ofSwitch...)
+	}
+	var names []string
+	for _, c := range slices.Concat(found, fromSwitches) {
+		names = append(names, c.Names()...)
+	}
+	if err := textio.CheckNamesIn([]byte(t.text), names...); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", t.path, err)
+	}
+	return found, fromSwitches, nil
+}
 
 // readTexts reads the files of --from.
 func readTexts(args []string, errs io.Writer) (out []namedText, err error) {
@@ -241,11 +259,10 @@ func readTexts(args []string, errs io.Writer) (out []namedText, err error) {
 			return nil, err
 		}
 		text, err := in.All(capture.MaxBytes)
-		warn(errs, in.TakeWarnings())
 		if err := errors.Join(err, in.Close()); err != nil {
 			return nil, err
 		}
-		out = append(out, namedText{nameOfText(file.Path, namesakes[filepath.Base(file.Path)] > 1), string(text)})
+		out = append(out, namedText{file.Path, nameOfText(file.Path, namesakes[filepath.Base(file.Path)] > 1), string(text)})
 	}
 	return out, nil
 }

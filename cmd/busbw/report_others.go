@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -50,6 +51,9 @@ func (o *otherInputs) Read(source textio.Source) bool {
 		err = o.tables.ReadTables(source)
 	}
 	isTable, isToolOutput := err == nil, file.HasToolOutput()
+	if errors.Is(file.Err, textio.ErrNotUTF8) && !isTable {
+		err = file.Err
+	}
 	isUnknown := !isTable && !isToolOutput
 	if isToolOutput || isUnknown {
 		o.files = append(o.files, otherFile{file, isUnknown})

@@ -30,6 +30,9 @@ func (c Cable) Row() []string {
 	return []string{c.Node, c.Device, strconv.Itoa(c.Port), c.PCI, c.GPU, rail, c.Leaf, c.LeafPort, c.Rate, c.Kind, c.Length, c.Serial}
 }
 
+// Names returns the names by which the ends of a cable differ from those of others.
+func (c Cable) Names() []string { return []string{c.Node, c.Device, c.Leaf, c.LeafPort} }
+
 // WriteTable writes the map as aligned text, without empty columns.
 func WriteTable(w io.Writer, cables []Cable) error {
 	used := make([]bool, len(columns))
@@ -113,6 +116,9 @@ func ParseCSV(text []byte, name string) ([]Cable, error) {
 				c.Rail = n
 			}
 			if c.Node != "" && c.Leaf != "" {
+				if err := textio.CheckName(r.Line, c.Names()...); err != nil {
+					return nil, fmt.Errorf("%s: %w", name, err)
+				}
 				out = append(out, c)
 			}
 			if len(out) > MaxCables {

@@ -1,7 +1,6 @@
 package document
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,8 +8,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
@@ -31,19 +28,19 @@ const (
 	maxQuote   = 60
 )
 
-// Decode decodes the single document in text, which may be a fenced block in Markdown. Unknown fields and values of
-// the wrong type are errors that name the field and its line. It recovers from the YAML library's panics on malformed input.
+// Decode decodes the single document in a clean text of package textio, which may be a fenced block in Markdown. Unknown fields and
+// values of the wrong type are errors that name the field and its line. It recovers from the YAML library's panics on malformed input.
 func Decode(text []byte, into any) (err error) {
 	defer func() {
 		if recover() != nil {
 			err = errors.New("malformed YAML: a tag or a list without a value")
 		}
 	}()
-	if at := firstBinaryByte(text); at >= 0 {
-		return fmt.Errorf("not YAML: binary data at byte %d (%#02x)", at, text[at])
-	}
-	text, err = textio.ExtractCodeBlock(bytes.TrimPrefix(text, []byte("\ufeff")), "yaml", "yml")
+	text, err = textio.ExtractCodeBlock(text, "yaml", "yml")
 	if err != nil {
+		return err
+	}
+	if err := checkUTF8(text); err != nil {
 		return err
 	}
 	documents, err := parse(text, false)
@@ -104,16 +101,17 @@ func tokenize(text []byte) token.Tokens {
 	return tokens
 }
 
-// firstBinaryByte returns the offset of the first byte that is not text, or -1.
-func firstBinaryByte(text []byte) int {
-	for at := 0; at < len(text); {
-		r, n := utf8.DecodeRune(text[at:])
-		if r == utf8.RuneError && n == 1 || unicode.IsControl(r) && !strings.ContainsRune("\t\n\r\u0085", r) {
-			return at
-		}
-		at += n
+// checkUTF8 refuses a key or value that was not UTF-8.
+func checkUTF8(text []byte) error {
+	if !textio.IsDamaged(string(text)) {
+		return nil
 	}
-	return -1
+	for _, t := range lexer.Tokenize(string(text)) {
+		if err := textio.CheckName(t.Position.Line, t.Value); err != nil && t.Type != token.CommentType {
+			return err
+		}
+	}
+	return nil
 }
 
 var errorPosition = regexp.MustCompile(`^\[(\d+):\d+\] `)

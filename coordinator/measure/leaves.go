@@ -51,6 +51,9 @@ func ReadLeaves(name string) (map[string]string, error) {
 		if len(c) <= max(node, leaf) || c[node] == "" || c[leaf] == "" || first == 0 && len(c) != 2 {
 			return nil, fmt.Errorf("--leaves %s line %d: expected a node and its leaf, or columns named node and leaf", name, r.Line)
 		}
+		if err := textio.CheckName(r.Line, c[node], c[leaf]); err != nil {
+			return nil, fmt.Errorf("--leaves %s %w", name, err)
+		}
 		key := strings.ToLower(c[leaf])
 		spelled[key] = cmp.Or(spelled[key], c[leaf])
 		out[c[node]] = spelled[key]

@@ -63,6 +63,9 @@ func (m *Matrix) AddFile(overrides Variant, file string, text []byte, lookup fun
 			if _, given := overrides.Env[name]; !given && isUndecided(v.value) {
 				return fmt.Errorf("%s%s", where, r.explain(v.value))
 			}
+			if err := textio.CheckName(v.line, name, v.value); err != nil {
+				return err
+			}
 			named.Env[name] = v.value
 		}
 		maps.Copy(named.Env, overrides.Env)

@@ -12,6 +12,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/reports/record"
 	"busbw/reports/textfmt"
+	"busbw/reports/textio"
 )
 
 // MaxHosts limits the hosts of a command. Each costs this machine an ssh process.
@@ -77,6 +78,9 @@ func HostFileList(text string) (string, error) {
 	for i, line := range strings.Split(text, "\n") {
 		entries, _, _ := strings.Cut(line, "#")
 		for _, word := range element.FindAllString(entries, -1) {
+			if err := textio.CheckName(i+1, record.RedactValue("", word)); err != nil {
+				return "", err
+			}
 			if strings.Trim(word, "0123456789") == "" {
 				return "", fmt.Errorf("line %d: %.20s is a number, not a host; for a host's ranks, write HOST slots=%.20[2]s", i+1, word)
 			}

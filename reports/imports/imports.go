@@ -44,6 +44,7 @@ type Text struct {
 	Attachments conclusion.Attachments // the contents of a JSON report of busbw check, topo or accept
 	Report      []byte                 // the text of that report
 	Warnings    []string               // "name:line: text" for what was skipped or is doubtful
+	BadName     error                  // about the first name that was skipped because it is not UTF-8
 	Calls       []*PerfCall            // where each perftest ran
 	IsLog       bool                   // it is lines of text, which may include the output of other tools
 	IsOfNCCL    bool                   // it has NCCL's messages of level INFO
@@ -185,9 +186,8 @@ func readWithJob(r io.Reader, name string, emit func(record.Result) error) (text
 	}
 	text.Lines, text.Records = sink.LineNo, sink.Records
 	text.Runs, text.More = sink.Runs, sink.MoreRuns
-	text.Findings, text.Calls = sink.Findings, sink.Calls
+	text.Findings, text.Calls, text.BadName = sink.Findings, sink.Calls, sink.BadName
 	text.Warnings = append(text.Warnings, sink.Warnings()...)
-	text.Warnings = append(text.Warnings, in.TakeWarnings()...)
 	return text, job, err
 }
 

@@ -160,6 +160,7 @@ func (l *logReader) finish() {
 		p.nccl.Flush()
 		p.End()
 	}
+	l.SkipsHost(l.job.NCCL.DamagedHost.Line, l.job.NCCL.DamagedHost.Text)
 	l.job.Report(l.Sink)
 	l.reportSeparateRuns()
 	l.Findings = append(l.Findings, slowNICs(l.NICRates, l.Runs)...)

@@ -206,7 +206,7 @@ func (f *File) isLog() bool {
 // a fault stays, unless the log of the same name shows one too.
 func (s *search) withoutExtracts(logs []File) []File {
 	hasNodes := func(f File) bool {
-		return slices.ContainsFunc(f.Records, func(r record.Result) bool { return r.Nodes > 0 })
+		return f.Text.BadName != nil || slices.ContainsFunc(f.Records, func(r record.Result) bool { return r.Nodes > 0 })
 	}
 	isBad := func(f File) bool { return f.Text.Bad() || record.HasWrongData(f.Records) }
 	stem := func(f File) string { return strings.TrimSuffix(f.Path, filepath.Ext(f.Path)) }

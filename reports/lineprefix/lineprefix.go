@@ -11,6 +11,8 @@ import (
 	"bytes"
 	"cmp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 	"unsafe"
 
 	"busbw/reports/lazyregexp"
@@ -189,8 +191,12 @@ func matchSrun(t []byte) (label []byte, n int) {
 
 // matchHost matches a name followed by a colon, or by blanks and a vertical bar. The host of an [Origin] is not a label.
 func matchHost(t []byte) (label []byte, n int) {
-	for n < len(t) && n < 250 && (isDigit(t[n]) || isLetter(t[n]) || t[n] == '.' || t[n] == '-' || t[n] == '_') {
-		n++
+	for n < len(t) && n < 250 {
+		c, size := utf8.DecodeRune(t[n:])
+		if !isInHostName(c) {
+			break
+		}
+		n += size
 	}
 	mark := n
 	for mark < len(t) && t[mark] == ' ' {
@@ -203,6 +209,11 @@ func matchHost(t []byte) (label []byte, n int) {
 		return nil, 0
 	}
 	return t[:n], skipBlank(t, mark+1)
+}
+
+// isInHostName accepts U+FFFD, so that a damaged name is found instead of overlooked.
+func isInHostName(c rune) bool {
+	return unicode.IsLetter(c) || c >= '0' && c <= '9' || c == '.' || c == '-' || c == '_' || c == utf8.RuneError
 }
 
 // outputTag is an occurrence of "[label]<stdout>:" or "[label]<stderr>:" in a line.

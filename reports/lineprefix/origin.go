@@ -2,8 +2,10 @@ package lineprefix
 
 import (
 	"bytes"
+	"unsafe"
 
 	"busbw/reports/lazyregexp"
+	"busbw/reports/textio"
 )
 
 // Origin is the "host:pid:tid [device]" with which NCCL begins a message. Its fields share memory with the line.
@@ -11,6 +13,8 @@ type Origin struct {
 	Before  []byte // labels, a time, or the part of a row that NCCL interrupted
 	Host    []byte
 	Process []byte // "host:pid"
+
+	DamagedHost []byte // if the name is not UTF-8; Host and Process are then nil
 }
 
 // lastCell matches the cells after which nccl-tests calls NCCL: a root, #wrong, i_cv%, or the error or reduction of old layouts.
@@ -34,6 +38,9 @@ func ParseOrigin(head []byte, likelyHost string) Origin {
 		} else if cell := lastCell.FindIndex(host[start:]); cell != nil {
 			start += cell[1]
 		}
+	}
+	if name := host[start:]; textio.IsDamaged(unsafe.String(unsafe.SliceData(name), len(name))) { // it only reads
+		return Origin{Before: head[:start], DamagedHost: name}
 	}
 	return Origin{Before: head[:start], Host: host[start:], Process: process[start:]}
 }

@@ -35,6 +35,8 @@ type Log struct {
 	LastHost   string            // host that wrote the last line
 	Env        map[string]string // variables that NCCL read since EndJob
 
+	DamagedHost Quote // the first name that is not UTF-8
+
 	settings map[string]Quote         // variables in the whole log
 	network  Quote                    // "IB", "Socket" or the name of a plugin
 	channels map[ncclpath.Channel]int // how many there are of each
@@ -114,6 +116,9 @@ func (l *Log) Parse(line []byte, number int) (rest []byte) {
 	origin := lineprefix.ParseOrigin(head, l.LastHost)
 	if origin.Host != nil && string(origin.Host) != l.LastHost && len(origin.Host) < 256 {
 		l.LastHost = string(origin.Host)
+	}
+	if origin.DamagedHost != nil { // the message still counts, for no host
+		l.LastHost, l.DamagedHost = "", cmp.Or(l.DamagedHost, quote(origin.DamagedHost, number))
 	}
 	rest, own := origin.Before, line[len(origin.Before):]
 	switch level {

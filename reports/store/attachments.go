@@ -57,7 +57,25 @@ func ReadReportText(r io.Reader, name string) ([]byte, error) {
 	if bytes.Count(text, []byte("{")) > maxFindings || bytes.Count(text, []byte(",")) > maxValues {
 		return nil, fmt.Errorf("%s: more than %d findings or %d values: split the file", name, maxFindings, maxValues)
 	}
+	if in.HasInvalidBytes() {
+		if err := checkNodeNames(text, name); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
 	return cmdline.RedactStored(text), nil
+}
+
+// checkNodeNames refuses a report that was saved again in a code page, if that has damaged the name of a node.
+func checkNodeNames(text []byte, name string) error {
+	a, _ := ParseAttachments(text, name) // the caller reports other errors when it parses the text
+	var nodes []string
+	for _, f := range a.Findings {
+		nodes = append(nodes, f.Node)
+	}
+	for _, t := range a.Topologies {
+		nodes = append(nodes, t.Node)
+	}
+	return textio.CheckNamesIn(text, nodes...)
 }
 
 // ParseAttachments is ReadAttachments without its limits, for text that this process has made.

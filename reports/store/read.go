@@ -66,8 +66,13 @@ func (p *parser) parseFile(name string) error {
 }
 
 func (p *parser) parse(r io.Reader, name string) error {
+	text, err := textio.New(r, name)
+	if err != nil {
+		return err
+	}
+	defer text.Close()
 	total := 0
-	err := eachLine(r, name, func(n int, line []byte, complete bool) error {
+	err = eachLine(text, name, func(n int, line []byte, complete bool) error {
 		result, err := decode(line)
 		if err != nil || !p.budget.repeated {
 			total += len(line)
@@ -84,6 +89,11 @@ func (p *parser) parse(r io.Reader, name string) error {
 		case err != nil:
 			p.warn("%s:%d: skipped: %v", name, n, err)
 			return nil
+		}
+		if text.HasInvalidBytes() {
+			if err := textio.CheckName(n, result.Hosts...); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
 		}
 		if err := p.add(result); err != nil {
 			return fmt.Errorf("%s:%d: %w", name, n, err)

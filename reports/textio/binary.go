@@ -30,11 +30,7 @@ func IsBinary(name string) bool {
 	if done != nil {
 		defer done() //nolint:errcheck // it only releases the decompressor
 	}
-	var warnings []string
-	var contents io.Reader = in // not recoded, because a code page has a character for nearly every byte
-	if wide, ok := newDecoder(in, name, &warnings).(*wideDecoder); ok {
-		contents = wide
-	}
+	contents := decode(in)
 	if isCompressed := detectBinary(bufio.NewReader(io.NewSectionReader(f, 0, headBytes))) != nil; isCompressed {
 		return !isMostlyText(appendSample(nil, contents)) // bombGuard bounds its holes
 	}

@@ -26,7 +26,7 @@ func TestIsBinary(t *testing.T) {
 		damaged[random.Uint64()%blockBytes] = byte(random.Uint64())
 	}
 	hole := make([]byte, 3*blockBytes+1)
-	var wide []byte
+	wide := []byte("\xff\xfe")
 	for _, c := range log {
 		wide = append(wide, c, 0)
 	}

@@ -8,6 +8,9 @@ import (
 	"io"
 	"slices"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const (
@@ -30,12 +33,17 @@ type cleaner struct {
 	started bool   // a byte other than NUL has been seen
 	dropped int    // consecutive NUL bytes so far
 	blanks  []byte // held back, because they may turn out to be trailing
-	word    bool   // the last character emitted on this line may be a letter
 	returns int    // pending carriage returns, which may precede a newline
+	invalid bool   // a byte that is not UTF-8 has been seen
 }
 
-func newCleaner(in *bufio.Reader, name string, warnings *[]string) *cleaner {
-	return &cleaner{in: newDecoder(in, name, warnings), raw: make([]byte, in.Size())}
+func newCleaner(in *bufio.Reader) *cleaner {
+	return &cleaner{in: decode(in), raw: make([]byte, in.Size())}
+}
+
+// decode removes a byte-order mark, and converts UTF-16 that has one. PowerShell's > and Excel's "Unicode text" write that.
+func decode(in io.Reader) io.Reader {
+	return transform.NewReader(in, unicode.BOMOverride(transform.Nop))
 }
 
 // append appends the next block of clean text, which may be empty.
@@ -81,7 +89,7 @@ func Clean(piece []byte) []byte {
 
 // isJSON reports whether a text begins with a JSON object or an array of objects.
 func isJSON(t []byte) bool {
-	t = bytes.TrimLeft(bytes.TrimPrefix(t, []byte("\ufeff")), " \t\r\n")
+	t = bytes.TrimLeft(t, " \t\r\n")
 	if len(t) > 0 && t[0] == '[' {
 		rest := bytes.TrimLeft(t[1:], " \t\r\n")
 		return len(rest) == 0 || rest[0] == '{'
@@ -125,15 +133,12 @@ func (c *cleaner) clean(out, in []byte, last bool) (text, rest []byte) {
 			out, rest = c.cleanBytes(out, line, last || ends, &start)
 		}
 		end := len(out)
-		if end > start {
-			c.word = isLetter(out[end-1]) || out[end-1] >= 0x80
-		}
 		for end > start && (out[end-1] == ' ' || out[end-1] == '\t') {
 			end--
 		}
 		if ends {
 			out = append(out[:end], '\n')
-			c.returns, c.word = 0, false
+			c.returns = 0
 			continue
 		}
 		if !last {
@@ -150,7 +155,7 @@ func (c *cleaner) flushReturns(out []byte, start int) []byte {
 	for len(out) > start && (out[len(out)-1] == ' ' || out[len(out)-1] == '\t') {
 		out = out[:len(out)-1]
 	}
-	c.blanks, c.word = c.blanks[:0], false
+	c.blanks = c.blanks[:0]
 	for ; c.returns > 0; c.returns-- {
 		out = append(out, '\n')
 	}
@@ -218,14 +223,7 @@ func (c *cleaner) cleanBytes(out, line []byte, last bool, start *int) (text, res
 				if !last && !utf8.FullRune(line[i:]) {
 					return out, line[i:]
 				}
-				if i+1 == len(line) && !last {
-					return out, line[i:]
-				}
-				before := c.word
-				if len(out) > *start {
-					before = isLetter(out[len(out)-1]) || out[len(out)-1] >= 0x80
-				}
-				r = decodeWestern(b, before && i+1 < len(line) && (isLetter(line[i+1]) || dos[line[i+1]] != 0))
+				c.invalid = true
 			}
 			i += n
 			r = c.normalize(r)

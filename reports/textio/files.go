@@ -38,7 +38,7 @@ func (p cleanFS) Open(name string) (fs.File, error) {
 		return f, nil // directories, live kernel files (which have no size) and huge logs
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxCleaned))
-	return &cleanedFile{File: f, Reader: bytes.NewReader(cleanFile(text, name)), err: err}, nil
+	return &cleanedFile{File: f, Reader: bytes.NewReader(cleanFile(text)), err: err}, nil
 }
 
 func (p cleanFS) ReadLink(name string) (string, error) { return fs.ReadLink(p.FS, name) }
@@ -51,19 +51,13 @@ func (p cleanFS) ReadDir(name string) ([]fs.DirEntry, error) { return fs.ReadDir
 const maxCleaned = 16 << 20
 
 // cleanFile returns the clean text of a file, or its bytes if it is binary.
-func cleanFile(t []byte, name string) []byte {
-	head := t[:min(len(t), 64)]
-	if !bytes.HasPrefix(t, []byte{0xff, 0xfe}) && !bytes.HasPrefix(t, []byte{0xfe, 0xff}) && !isUnmarkedUTF16(head, 0) &&
-		!isUnmarkedUTF16(head, 1) {
-		text := bytes.TrimRight(t, "\x00")
-		if bytes.IndexByte(text, 0) >= 0 {
-			return t
-		}
-		t = text
+func cleanFile(t []byte) []byte {
+	decoded, err := io.ReadAll(decode(bytes.NewReader(t)))
+	if err != nil || bytes.IndexByte(bytes.TrimRight(decoded, "\x00"), 0) >= 0 {
+		return t
 	}
-	var text Text
 	in := bytes.NewReader(t)
-	text.in = newCleaner(bufio.NewReaderSize(in, blockFor(in)), name, &text.warnings)
+	text := Text{in: newCleaner(bufio.NewReaderSize(in, blockFor(in)))}
 	clean, err := text.All(2 * maxCleaned)
 	if err != nil {
 		return t

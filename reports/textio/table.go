@@ -161,7 +161,7 @@ func isSparse(cells []string) bool {
 	return !slices.ContainsFunc(cells[first+1:], func(c string) bool { return !isBlank(c) })
 }
 
-var unitCell = lazyregexp.New(`(?i)^[(\[]?(?:[kmgt]?i?(?:b|bits?|bytes?)(?:/s|ps|/sec)?|[nuµμm]?s|m|%)[)\]]?$`)
+var unitCell = lazyregexp.New(`(?i)^[(\[]?(?:[kmgt]?i?(?:b|bits?|bytes?)(?:/s|ps|/sec)?|[nuµμm\x{fffd}]?s|m|%)[)\]]?$`)
 
 // isUnitsRow reports whether row i, below a header, has only units and blanks.
 func (f Form) isUnitsRow(rows []row, i int) bool {

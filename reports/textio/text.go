@@ -24,8 +24,6 @@ type Text struct {
 	err   error     // from the source; returned once buf is empty
 	tee   io.Writer // may be nil
 	close []func() error
-
-	warnings []string
 }
 
 // ErrTooLong means that a text exceeds the caller's limit.
@@ -65,30 +63,21 @@ func New(r io.Reader, name string) (*Text, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
-	t := &Text{Name: name}
-	t.in = newCleaner(in, name, &t.warnings)
+	t := &Text{Name: name, in: newCleaner(in)}
 	if done != nil {
 		t.close = append(t.close, done)
 	}
 	return t, nil
 }
 
-// ReadFile returns the clean text of a file, or [ErrTooLong] if it has more than limit bytes. It is for texts in which
-// only ASCII matters: see [ReadNames].
+// ReadFile returns the clean text of a file, or [ErrTooLong] if it has more than limit bytes.
 func ReadFile(name string, limit int) ([]byte, error) {
-	text, _, err := ReadNames(name, limit)
-	return text, err
-}
-
-// ReadNames is [ReadFile] for a text with names in it. It warns if their code page is uncertain.
-func ReadNames(name string, limit int) (text []byte, warnings []string, err error) {
 	t, err := Open(name)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	defer t.Close()
-	text, err = t.All(limit)
-	return text, t.TakeWarnings(), err
+	return t.All(limit)
 }
 
 var errIsDir = errors.New("it is a directory; give a file in it")
@@ -114,12 +103,9 @@ func ReadAll(r io.Reader, limit int) ([]byte, error) {
 // Tee makes t write its clean text to w too. Call it before the first read.
 func (t *Text) Tee(w io.Writer) { t.tee = w }
 
-// TakeWarnings returns the warnings about what was read since the last call, in the form "name: text".
-func (t *Text) TakeWarnings() []string {
-	taken := t.warnings
-	t.warnings = nil
-	return taken
-}
+// HasInvalidBytes reports whether bytes that are not UTF-8 have been read. If not, each U+FFFD stood in the file itself, and a name
+// with one is as busbw stored it.
+func (t *Text) HasInvalidBytes() bool { return t.in.invalid }
 
 // Close releases the decompressor, and closes the file if [Open] opened it.
 func (t *Text) Close() error {

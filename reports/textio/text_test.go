@@ -30,30 +30,28 @@ func clean(t *testing.T, text string) string {
 
 func TestCleanText(t *testing.T) {
 	for in, want := range map[string]string{
-		"":                                       "",
-		"\ufeffa b":                              "a b",
-		"a\r\nb\r\r\nc\r\n":                      "a\nb\nc\n",
-		"a\rb\r":                                 "a\nb\n",
-		"a\r\rb":                                 "a\n\nb",
-		"10%\r20%\r\n":                           "10%\n20%\n",
-		"a  \t\r\n  b \n":                        "a\n  b\n",
-		"rate: 40  ":                             "rate: 40",
-		"\x1b[32mgpu01\x1b[0m,x":                 "gpu01,x",
-		"a \x1b[1;31m \x1b[0m\n":                 "a\n",
-		"\x1b]8;;http://x\x1b\\a\x1b]8;;\ab":     "ab",
-		"\x1b(Ba":                                "a",
-		"a\x1b":                                  "a",
-		"x\u00a0y\u202fz\u200b\n":                "x y z\n",
-		"5 \xb5s and 3 μs":                       "5 µs and 3 µs",
-		"caf\xe9 \x96 b":                         "café – b",
-		"M\xfcnchen, K\xf6ln, \x84Z\xfcrich\x94": "München, Köln, „Zürich”", // Windows-1252
-		"M\x81nchen, K\x94ln, Orl\x82ans":        "München, Köln, Orléans",  // code pages 437 and 850
-		"a\x00\x00\n\x00b":                       "a\nb",
-		"\x00\x00\x00\x00\x00\x00 a\n":           " a\n",
-		"a\n\ufeffb\n":                           "a\nb\n",
-		"{\"a\":\"x\u00a0μ\u2028\"} \r\n{}":      "{\"a\":\"x\u00a0μ\u2028\"}\n{}",
-		"\ufeff[\r\n {\"a\":\"\u00a0\"}]":        "[\n {\"a\":\"\u00a0\"}]",
-		"[1,0]<stdout>:a\u00a0b":                 "[1,0]<stdout>:a b",
+		"":                                   "",
+		"\ufeffa b":                          "a b",
+		"a\r\nb\r\r\nc\r\n":                  "a\nb\nc\n",
+		"a\rb\r":                             "a\nb\n",
+		"a\r\rb":                             "a\n\nb",
+		"10%\r20%\r\n":                       "10%\n20%\n",
+		"a  \t\r\n  b \n":                    "a\n  b\n",
+		"rate: 40  ":                         "rate: 40",
+		"\x1b[32mgpu01\x1b[0m,x":             "gpu01,x",
+		"a \x1b[1;31m \x1b[0m\n":             "a\n",
+		"\x1b]8;;http://x\x1b\\a\x1b]8;;\ab": "ab",
+		"\x1b(Ba":                            "a",
+		"a\x1b":                              "a",
+		"x\u00a0y\u202fz\u200b\n":            "x y z\n",
+		"5 \xb5s and 3 μs":                   "5 \ufffds and 3 µs",
+		"M\xfcnchen, Köln\xe2\x80":           "M\ufffdnchen, Köln\ufffd\ufffd",
+		"a\x00\x00\n\x00b":                   "a\nb",
+		"\x00\x00\x00\x00\x00\x00 a\n":       " a\n",
+		"a\n\ufeffb\n":                       "a\nb\n",
+		"{\"a\":\"x\u00a0μ\u2028\"} \r\n{}":  "{\"a\":\"x\u00a0μ\u2028\"}\n{}",
+		"\ufeff[\r\n {\"a\":\"\u00a0\"}]":    "[\n {\"a\":\"\u00a0\"}]",
+		"[1,0]<stdout>:a\u00a0b":             "[1,0]<stdout>:a b",
 	} {
 		if got := clean(t, in); got != want {
 			t.Errorf("%q became %q, want %q", in, got, want)
@@ -83,16 +81,9 @@ func TestUnfenced(t *testing.T) {
 
 // encodings converts a text to each supported encoding and compression.
 var encodings = map[string]func(string) []byte{
-	"UTF-16":               func(s string) []byte { return wideText(s, binary.LittleEndian, "\xff\xfe") },
-	"UTF-16, big":          func(s string) []byte { return wideText(s, binary.BigEndian, "\xfe\xff") },
-	"UTF-16, without mark": func(s string) []byte { return wideText(s, binary.LittleEndian, "") },
-	"UTF-32": func(s string) []byte {
-		b := []byte("\xff\xfe\x00\x00")
-		for _, r := range s {
-			b = binary.LittleEndian.AppendUint32(b, uint32(r))
-		}
-		return b
-	},
+	"UTF-16":            func(s string) []byte { return wideText(s, binary.LittleEndian, "\xff\xfe") },
+	"UTF-16, big":       func(s string) []byte { return wideText(s, binary.BigEndian, "\xfe\xff") },
+	"UTF-8 with a mark": func(s string) []byte { return []byte("\ufeff" + s) },
 	"gzip": func(s string) []byte {
 		var b bytes.Buffer
 		z := gzip.NewWriter(&b)

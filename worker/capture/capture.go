@@ -88,7 +88,7 @@ func readWithJob(r io.Reader, device string, gbps float64, known *imports.Job) (
 	if len(got.Findings)+len(got.progress)+len(got.Modules)+len(got.Counters) == 0 {
 		return got, ErrNothing
 	}
-	got.Warnings, got.isKernelLog = in.TakeWarnings(), got.outputs.has(kernelOutput) && imports.IsKernelLog(b)
+	got.isKernelLog = got.outputs.has(kernelOutput) && imports.IsKernelLog(b)
 	return got, nil
 }
 
@@ -97,12 +97,16 @@ func judgeText(text, device string, gbps float64, known *imports.Job) (Reading, 
 		text, known = expanded, nil
 	}
 	all := parseSections(text)
+	warnings, err := dropDamagedNodes(all, text)
+	if err != nil {
+		return Reading{}, err
+	}
 	jobs, err := readJobs(all, text, known)
 	if err != nil {
 		return Reading{}, err
 	}
 	got := judgeSections(all, device, gbps)
-	got.Facts, got.parts = collectFacts(all), collectParts(all)
+	got.Facts, got.parts, got.Warnings = collectFacts(all), collectParts(all), warnings
 	for _, job := range jobs {
 		got.Findings = append(got.Findings, differingHosts(job, got.Findings)...)
 		job.RankWarnings(got.Findings)
@@ -112,6 +116,23 @@ func judgeText(text, device string, gbps float64, known *imports.Job) (Reading, 
 	}
 	got.progress = logs.CheckNodes(jobs, got.Findings)
 	return got, nil
+}
+
+// dropDamagedNodes refuses a node whose name is not UTF-8. The lines of a log only lose that name, because they may show a fault.
+func dropDamagedNodes(all []parsedSection, text string) (warnings []string, err error) {
+	for i, s := range all {
+		if !textio.IsDamaged(s.Node) {
+			continue
+		}
+		isLog := s.Mentions("NCCL INFO ", "NCCL WARN ") || imports.IsKernelLog([]byte(s.Text()))
+		if !isLog {
+			return nil, textio.CheckNamesIn([]byte(text), s.Node)
+		}
+		if all[i].Node = ""; warnings == nil {
+			warnings = []string{"skipped a host: " + textio.CheckNamesIn([]byte(text), s.Node).Error()}
+		}
+	}
+	return warnings, nil
 }
 
 // differingHosts returns the findings about hosts on which NCCL took a slower path, unless found names them already.

@@ -40,6 +40,9 @@ func ReadFile(source textio.Source, gbps float64) File {
 	if err != nil && !errors.Is(err, textio.ErrTooLong) { // that one names the file
 		err = fmt.Errorf("%s: %w", text.Name, err)
 	}
+	for i, w := range got.Warnings {
+		got.Warnings[i] = text.Name + ": " + w
+	}
 	return File{Source: source, Reading: got, Err: err}
 }
 
@@ -70,6 +73,9 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 	var benchmarks []record.Finding
 	for i, node := range section.NodesOfFiles(sliceutil.Map(files, func(f File) string { return f.Path })) {
 		file := &files[i]
+		if err := textio.CheckNameInPath(file.Path, node); err != nil {
+			return nil, err
+		}
 		jobs.add(node, file.Reading)
 		all.jobs.Add(file.Path, file.jobs)
 		if file.Benchmark {
@@ -282,6 +288,9 @@ func ReadTopologies(name string, files []textio.Source) (all []record.Topology, 
 		if err != nil {
 			return nil, nil, err
 		}
+		if slices.ContainsFunc(topologies, func(t record.Topology) bool { return textio.IsDamaged(t.Node) }) {
+			return nil, nil, textio.CheckNameInPath(file.Path, node) // the names in its text have been checked
+		}
 		all, skipped = append(all, topologies...), append(skipped, without...)
 	}
 	if all == nil {
@@ -315,6 +324,9 @@ func readTopologyFile(file textio.Source, fileNode string) (all []record.Topolog
 			continue
 		}
 		node, part, before := s.Node, s.Text(), len(all)
+		if err := textio.CheckNamesIn(text, node); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", name, err)
+		}
 		dumps := topo.ParseDumps(cmp.Or(node, fileNode), part)
 		for i, d := range dumps {
 			if len(dumps) > 1 {

@@ -245,7 +245,7 @@ var (
 	sizeCell       = lazyregexp.New(`^([\d.,]+) ?([KMG]?)I?B?$`)
 	baselineColumn = lazyregexp.New(`baseline|reference|previous|before|^old|[^h]old$`)
 	emphasis       = lazyregexp.New("\\*\\*|[`\u2600-\u2793\ufe0f\U0001f300-\U0001faff]")
-	timeColumn     = lazyregexp.New(`(?i)latency|(?:^|[\W_])(?:lat|rtt|[uµμmn]s(?:ec)?)(?:$|[\W_])`)
+	timeColumn     = lazyregexp.New(`(?i)latency|(?:^|[\W_])(?:lat|rtt|[uµμmn\x{fffd}]s(?:ec)?)(?:$|[\W_])`)
 )
 
 // cell returns a cell of row, or "" if column is -1.

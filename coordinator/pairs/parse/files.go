@@ -29,6 +29,7 @@ type Collector struct {
 	notes    []string
 	failures map[string]string // by file: the error in a log without results
 	unknown  []string          // the files without pairs
+	badName  error             // the first pair that is lost, or merged with another, because a name is not UTF-8
 }
 
 // LacksPairs reports whether err only says that a text has no pairs.
@@ -99,7 +100,24 @@ func (g *Collector) AddLog(name string, records []record.Result, text *imports.T
 }
 
 // Skip adds a file without pairs. Among logs, it may be that of a failed run.
-func (g *Collector) Skip(name string) { g.unknown = append(g.unknown, name) }
+func (g *Collector) Skip(name string) {
+	g.unknown = append(g.unknown, name)
+	if namesPair(name) {
+		g.badName = cmp.Or(g.badName, checkNamesInPath(name))
+	}
+}
+
+// checkNames keeps the error for a log that does not name the nodes of a test, if a damaged name may be the reason. Without that
+// test, a slow node could pass.
+func (g *Collector) checkNames(records []record.Result, text *imports.Text) {
+	if text.Own || !slices.ContainsFunc(records, func(r record.Result) bool { return len(r.Hosts) == 0 }) {
+		return
+	}
+	g.badName = cmp.Or(g.badName, checkNamesInPath(text.Name))
+	if text.BadName != nil && !namesPair(text.Name) {
+		g.badName = cmp.Or(g.badName, fmt.Errorf("%s: %w", text.Name, text.BadName))
+	}
+}
 
 // assignTables makes name the file of the tables from an index on.
 func (g *Collector) assignTables(name string, from int) {
@@ -113,6 +131,9 @@ func (g *Collector) assignTables(name string, from int) {
 
 // Input returns the tables of all files. Call it once. An error begins with name.
 func (g *Collector) Input(name string) (*Input, error) {
+	if g.badName != nil {
+		return nil, g.badName
+	}
 	unknown, err := g.addPerftestTables(g.unknown)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
@@ -168,7 +189,6 @@ func (g *Collector) read(file textio.Source, parse func(name string, text *texti
 	defer text.Close()
 	defer g.assignTables(file.Path, len(g.tables))
 	err = parse(file.Path, text)
-	g.notes = append(g.notes, text.TakeWarnings()...)
 	if err != nil && !LacksPairs(err) {
 		return fmt.Errorf("%s: %w", file.Path, err)
 	}
@@ -245,6 +265,7 @@ func (g *Collector) readPerftest(name string, in io.Reader) error {
 }
 
 func (g *Collector) addPerftest(records []record.Result, text *imports.Text) {
+	g.checkNames(records, text)
 	g.perf.results, g.notes = append(g.perf.results, records...), append(g.notes, text.Warnings...)
 	for _, c := range text.Calls {
 		g.perf.calls = append(g.perf.calls, *c)
@@ -323,6 +344,7 @@ func (g *Collector) addLog(name string, records []record.Result, read *imports.T
 	}
 	rs := sliceutil.Filter(records, func(r record.Result) bool { return !r.IsIncident() })
 	incidents := sliceutil.Filter(records, func(r record.Result) bool { return r.IsIncident() })
+	g.checkNames(rs, read)
 	g.notes = append(g.notes, read.Warnings...)
 	g.results = append(g.results, rs...)
 	g.cuts = append(g.cuts, truncatedRuns(read.Runs)...)

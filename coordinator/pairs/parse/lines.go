@@ -18,7 +18,7 @@ var (
 	railLine       = lazyregexp.New(`(?i)^\W*rail\W*(\d{1,3})\W*$`)
 	unitWord       = lazyregexp.New(`(?i)(?:\b|_)([GMK])(i?)(B|b|bit|bits|byte|bytes)(?:_?(?:/s|ps|/sec)|_per_s(?:ec)?)\b`)
 	numberWithUnit = lazyregexp.New(`^((?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d{1,3})?)([A-Za-z/]*)$`)
-	timeWord       = lazyregexp.New(`(?i)\b(?:us|µs|μs|usec|ms|ns|latency)\b`)
+	timeWord       = lazyregexp.New(`(?i)\b(?:us|usec|ms|ns|latency)\b|\B[µμ\x{fffd}]s\b`) // µ may have been lost
 	fillerWord     = lazyregexp.New(
 		`(?i)^(?:busbw|algbw|bw|bandwidth|avg|average|peak|mean|median|with|and|to|from|between|vs|node|host|pair|test` +
 			`|retest|result|info|notice|debug|warn|warning|:|-|\d{4}-\d\d-\d\d\S*|\d\d:\d\d:\d\d\S*)$`)
@@ -66,7 +66,7 @@ func (p *parser) parseLine(n int, text string) error {
 	}
 	if !ok || !p.expectsNodes() {
 		p.passOver(n, text, f)
-		return nil
+		return p.checkSeparator(n, body)
 	}
 	if number := p.ambiguousNumber(body, rest, gbps); number != "" && !p.isSummaryLine(body, from, to) {
 		return errAmbiguous(n, number)
@@ -105,6 +105,18 @@ func (p *parser) passOver(n int, text string, f []string) {
 	if !p.gpus && slices.ContainsFunc(f, isBandwidth) && !unitWord.MatchString(text) {
 		p.skipLine(n, text, "not two nodes and a value")
 	}
+}
+
+// checkSeparator refuses a line of two nodes that is no pair, if a dash or an arrow between them was not UTF-8.
+func (p *parser) checkSeparator(n int, body string) error {
+	if !p.expectsNodes() || !textio.IsDamaged(body) {
+		return nil
+	}
+	from, to, rest := splitEnds(p.words(strings.ReplaceAll(body, "\ufffd", " ")))
+	if len(rest) > 0 && p.table("").looksLikeNodes(from, to) {
+		return textio.CheckName(n, strings.TrimSpace(body))
+	}
+	return nil
 }
 
 // addLine adds the pair of a line, unless it is a summary or has no bandwidth. rest are the words after the nodes.

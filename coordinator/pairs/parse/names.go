@@ -1,6 +1,7 @@
 package parse
 
 import (
+	"cmp"
 	"path"
 	"strconv"
 	"strings"
@@ -57,6 +58,16 @@ func pairInLine(line string) string {
 func namesPair(file string) bool {
 	_, ok := pairInFileName(path.Base(strings.ReplaceAll(file, `\`, "/")))
 	return ok
+}
+
+// checkNamesInPath refuses the path of a log if the nodes in it are damaged. Without two nodes, the whole name counts.
+func checkNamesInPath(file string) error {
+	base := path.Base(file)
+	ends, ok := pairInFileName(base)
+	if !ok {
+		ends = pairInPath(file).nodes
+	}
+	return cmp.Or(textio.CheckNameInPath(file, cmp.Or(ends[0], base)), textio.CheckNameInPath(file, ends[1]))
 }
 
 // pairInFileName finds two nodes in a file name such as "allreduce_gpu01_gpu02.log".

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/textio"
 )
@@ -31,7 +32,11 @@ const maxText = 512 << 20
 // comment after a value annotates it. A line "rail N" sets the rail of what follows. The notes say what was skipped
 // and how directions were interpreted.
 func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
-	text, err := textio.ReadAll(in, maxText)
+	source, err := textio.New(in, "the text")
+	if err != nil {
+		return nil, nil, fmt.Errorf("pair table: %w", err)
+	}
+	text, err := textio.ReadAll(source, maxText)
 	if err != nil {
 		return nil, nil, fmt.Errorf("pair table: %w", err)
 	}
@@ -45,10 +50,8 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 		return nil, nil, fmt.Errorf("pair table: %w", err)
 	}
 	if isJSON {
-		for _, t := range own {
-			if err := t.Check(); err != nil {
-				return nil, nil, err
-			}
+		if err := checkStored(own, source, raw); err != nil {
+			return nil, nil, err
 		}
 		if len(own) > 0 {
 			return own, nil, nil
@@ -82,11 +85,8 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 	}
 	defer func() { notes = append(notes, r.skipped.List()...) }()
 	r.strict = slices.ContainsFunc(tables, func(t textio.Table) bool { return t.IsMatrix || t.HasHeader && bandwidthColumn(t.Columns) >= 0 })
-	for i := range tables {
-		if err := r.parseBlock(&tables[i]); err != nil {
-			return nil, r.notes, err
-		}
-		r.markUnitless()
+	if err := r.parseBlocks(tables, raw); err != nil {
+		return nil, r.notes, err
 	}
 	var out []*pairs.Table
 	for _, d := range r.tables {
@@ -132,6 +132,44 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 		return nil, r.notes, r.missing
 	}
 	return nil, r.notes, ErrNoTable
+}
+
+// checkStored checks the tables of busbw's own JSON.
+func checkStored(own []*pairs.Table, source *textio.Text, text []byte) error {
+	for _, t := range own {
+		if err := t.Check(); err != nil {
+			return err
+		}
+		if err := textio.CheckNamesIn(text, t.Nodes...); err != nil && source.HasInvalidBytes() {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseBlocks parses the tables of a text. It refuses a damaged name before any step can merge or drop its node.
+func (p *parser) parseBlocks(tables []textio.Table, text []byte) error {
+	for i := range tables {
+		if err := p.parseBlock(&tables[i]); err != nil {
+			return err
+		}
+		p.markUnitless()
+	}
+	if p.isProse(sliceutil.Map(p.tables, func(d *draft) *pairs.Table { return d.Table })) {
+		return nil
+	}
+	for _, d := range p.tables {
+		names := slices.Clone(d.Nodes)
+		for _, ends := range slices.Concat(d.dropped, d.lost) {
+			if hasDigit(ends[0]) && hasDigit(ends[1]) { // other rows may be remarks
+				names = append(names, ends[:]...)
+			}
+		}
+		if err := textio.CheckNamesIn(text, names...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // maxProseLines is the number of lines without pairs that are always tolerated.

@@ -123,6 +123,7 @@ func (n *Job) Finish(s *parser.Sink) {
 		} else if w.Op != name {
 			w.Op = "several operations"
 		}
+		maps.DeleteFunc(c.hosts, func(_ int, h string) bool { return s.SkipsHost(c.line, h) })
 		for _, h := range c.hosts {
 			if len(w.Hosts) < parser.MaxHosts && !slices.Contains(w.Hosts, h) {
 				w.Hosts = append(w.Hosts, h)

@@ -363,6 +363,9 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 			blk.busbwHeader = m[1:]
 		}
 		blk.devices = c.allDevices()
+		for i, d := range blk.devices {
+			blk.devices[i].lacksHost = s.SkipsHost(blk.line, d.host)
+		}
 	}
 	blk.op, blk.rows, blk.validations, blk.averages, blk.err = j.op, j.rows, j.validations, j.averages, j.err
 	blk.unfinished = j.config.Incomplete != ""

@@ -102,6 +102,10 @@ func (blk *block) maxBytes() int64 {
 	return blk.banners[0].max
 }
 
+func lacksHost(list []device) bool {
+	return slices.ContainsFunc(list, func(d device) bool { return d.lacksHost })
+}
+
 // applyDevices records the hosts and groups of a device list. It returns the ranks per group, or 0 for an empty
 // list.
 func (w *testRun) applyDevices(list []device) (ranks int) {
@@ -119,6 +123,9 @@ func (w *testRun) applyDevices(list []device) (ranks int) {
 	}
 	if ranks == 0 {
 		return 0
+	}
+	if lacksHost(list) {
+		w.Hosts = nil
 	}
 	w.Groups = max(len(groups), 1)
 	w.RanksFrom = parser.Listed

@@ -428,7 +428,7 @@ func speed(r *row) float64 {
 func nodesPerGroup(list []device) (nodes int) {
 	for _, group := range sliceutil.GroupBy(list, func(d device) int64 { return d.group }) {
 		hosts := len(sliceutil.GroupBy(group, func(d device) string { return d.host }))
-		if nodes != 0 && hosts != nodes {
+		if nodes != 0 && hosts != nodes || lacksHost(group) {
 			return 0
 		}
 		nodes = hosts

@@ -3,8 +3,11 @@
 package parser
 
 import (
+	"cmp"
 	"fmt"
+	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"busbw/reports/imports/token"
 	"busbw/reports/lazyregexp"
@@ -78,6 +81,7 @@ type Sink struct {
 	Findings []record.Finding
 	Calls    []*PerfCall
 	NICRates []NICRate
+	BadName  error // the first one that [Sink.SkipsHost] has skipped
 
 	emit     func(record.Result) error
 	err      error
@@ -120,8 +124,24 @@ func (s *Sink) Warn(line int, format string, args ...any) {
 // Warnings returns the warnings in the form "name:line: text".
 func (s *Sink) Warnings() []string { return s.warnings.List() }
 
-// FileName returns the name of the text as valid UTF-8, for records.
-func (s *Sink) FileName() string { return strings.ToValidUTF8(s.Name, "?") }
+// SkipsHost reports whether the name of a host is not UTF-8, and warns of that. The rest of its line remains evidence.
+func (s *Sink) SkipsHost(line int, host string) bool {
+	err := textio.CheckName(line, host)
+	if err != nil {
+		s.BadName = cmp.Or(s.BadName, err)
+		s.Warn(0, "skipped a host: %v", err)
+	}
+	return err != nil
+}
+
+// FileName returns the name of the text as valid UTF-8, for records. Escapes keep the runs of two files apart.
+func (s *Sink) FileName() string {
+	if utf8.ValidString(s.Name) {
+		return s.Name
+	}
+	quoted := strconv.Quote(s.Name)
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\x`, "%") // a backslash separates directories in Windows
+}
 
 // NextRunName returns the name of the run that will be added next: "file#3".
 func (s *Sink) NextRunName() string {

@@ -74,8 +74,8 @@ func (c *caller) remember(t []byte) {
 // setCall makes c the call of the next test.
 func (s *reader) setCall(c *parser.PerfCall) {
 	c.File = s.FileName()
-	if !s.IsRank() {
-		c.Host = cmp.Or(c.Host, s.Label)
+	if c.Host == "" && !s.IsRank() && !s.SkipsHost(s.LineNo, s.Label) {
+		c.Host = s.Label
 	}
 	s.caller.call = c
 	if len(s.Calls) < maxCalls {

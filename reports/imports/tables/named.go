@@ -71,7 +71,7 @@ func (s *namedReader) addRow(table *named, cells []string) {
 	row := &table.row
 	row.Line, row.Members = s.LineNo, row.Members[:0]
 	for i, cell := range cells {
-		m := token.Member{Key: table.keys[i], Text: strings.ToValidUTF8(cell, "?")}
+		m := token.Member{Key: table.keys[i], Text: cell}
 		switch m.Key {
 		case "size", "bytes", "count", "ranks", "nodes":
 			cell = token.PlainInt(cell)

@@ -13,6 +13,9 @@ import (
 // momentNames are the words that number the repetitions of a command, as in "Attempt 2".
 const momentNames = `attempt|iteration|round|run|pass|trial|step`
 
+// inHostName matches a character of a host's name. With U+FFFD, a damaged name is found and refused, instead of overlooked.
+const inHostName = `[\w.\pL\x{fffd}-]`
+
 var (
 	heading = lazyregexp.New(`^(?:#{2,}\s*(\S.*?)\s*#*|={3,}\s*([^\s=].*?)\s*=*|\*{3,}\s*([^\s*].*?)\s*\**|-{3,}\s+([^\s-].*?)\s+-{3,})$`)
 	ruler   = lazyregexp.New(`^-{5,}$`)
@@ -23,8 +26,8 @@ var (
 		`|perfquery|cat |sys|proc|rdma|numactl` +
 		`|uname|cpu|memory|host |hosts|network|gpu[ :]|pci|kernel|log|(?:end of )?arguments$)`)
 	// hostName matches a host's name, perhaps after a word for it. Only after "host:" does a name need no digit.
-	hostName = lazyregexp.New(`^(?:(?i:host|hostname|node|server)(?:\s*[:=]\s*|\s+))?\[?([A-Za-z][\w.-]*\d[\w.-]*` +
-		`|\d+\.\d+\.\d+\.\d+)\]?:?$|^(?i:host|hostname) ?: *([A-Za-z][\w.-]*)$`)
+	hostName = lazyregexp.New(`^(?:(?i:host|hostname|node|server)(?:\s*[:=]\s*|\s+))?\[?` +
+		`([A-Za-z]` + inHostName + `*\d` + inHostName + `*|\d+\.\d+\.\d+\.\d+)\]?:?$|^(?i:host|hostname) ?: *([A-Za-z]` + inHostName + `*)$`)
 	// notAHost matches the words with a digit that name a step, a version, a product or a file, and those in camel case.
 	notAHost = lazyregexp.New(`(?i:^(?:` + momentNames + `|test|stage|phase|part|epoch|iter|try|case|check|level` +
 		`|section|job|task|rank|port|layer|numa|iperf|ubuntu|ipv|rocev|fp|bf|cuda|nccl|python|gen|nvlink|connectx)[-.]?\d[\d.]*$` +
@@ -38,7 +41,7 @@ var (
 	toolBanner = lazyregexp.New(`^(?:(\S+) \| [A-Z]{6,}!? (?:\||=>|>>).*|\[\d+\] [\d:]+ \[[A-Z]+\] (\S+).*)$`)
 	// fileBanner matches the line that head and tail print above a file. Without an extension, it is the marker for any name.
 	fileBanner  = lazyregexp.New(`^==> ((?:.*/)?(\S.*?)(\.(?:txt|log|out))?) <==$`)
-	shellPrompt = lazyregexp.New(`^\[?[\w.-]+@([\w.-]+)[: ][^#$]*[#$](?: |$)`)
+	shellPrompt = lazyregexp.New(`^\[?[\w.-]+@(` + inHostName + `+)[: ][^#$]*[#$](?: |$)`)
 	// outputStart matches the first line of a known program's output.
 	outputStart = lazyregexp.New(`^\s*(?:CA ['"]|hca_id:|Infiniband device |GPU0\s|GPU 0: |\+-{10}|=+NVSMI LOG|` + date + `)`)
 )
