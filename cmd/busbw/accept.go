@@ -106,7 +106,6 @@ or do not apply are listed and do not affect the status.`,
 	f.addWaitFlags(fl)
 	fl.Lookup("wait").Usage += "; then continue with those that joined"
 	fl.StringVar(&f.Out, "output", "", "directory for the reports (default acceptance/TIME-ID)")
-	keepFormerName(fl, "out", "output")
 	formatFlag(fl, &f.format, measure.AcceptFormats().Names())
 	pairTestFlags(fl, &f.PairTests, 15*time.Minute, "from the profile")
 	fl.Lookup("bytes").Usage += "; unless given, collectives in GPU memory use 1G"

@@ -11,7 +11,7 @@ import (
 func TestSuggestedCommandsKeepFlags(t *testing.T) {
 	cmd := acceptCommand()
 	err := cmd.Flags().Parse([]string{"--profile", "./my nodes.yaml", "--leaves", "leaves.txt", "-b", "2M", "--soak", "1h", "--time", "1s",
-		"--expect", "n[1-9]", "--nodes", "9", "--out", "x", "--json", "--join", "a", "--exclude", "b", "--switch-counters"})
+		"--expect", "n[1-9]", "--nodes", "9", "--output", "x", "--format", "json", "--join", "a", "--exclude", "b", "--switch-counters"})
 	if err != nil {
 		t.Fatal(err)
 	}

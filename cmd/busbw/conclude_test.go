@@ -276,7 +276,7 @@ func pairTable() string {
 }
 
 func outcomes() []outcome {
-	const sizes, repeat = "-b 1M -e 32M -f 2", "--sizes 4M --repeat 40s"
+	const sizes, repeat = "-b 1M -e 32M -f 2", "--sizes 4M --soak 40s"
 	const runAt = 16 * time.Second // after its first results
 	report, ofSweep := []string{"report %s"}, []string{"report %s", "results show %s"}
 	ofImport := []string{"report %s", "import %s"}

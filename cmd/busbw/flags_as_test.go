@@ -56,7 +56,7 @@ func TestFlagsOverrideAs(t *testing.T) {
 		t.Errorf("--op broadcast: %v", ops)
 	}
 	for given, want := range map[string]string{
-		"--json": fmtutil.JSONFormat, "--format table": fmtutil.TableFormat, "--ssh a,b --nodes 2": fmtutil.NCCLFormat,
+		"--format json": fmtutil.JSONFormat, "--format table": fmtutil.TableFormat, "--ssh a,b --nodes 2": fmtutil.NCCLFormat,
 		"--ssh a,b --nodes 1,2": fmtutil.TableFormat,
 	} {
 		if got := mustParseRun(t, given+as).format; got != want {

@@ -19,7 +19,7 @@ func invocation(cmd *cobra.Command, join string) accept.Invocation {
 	scope := []string{"nodes", "expect", "only", "final-soak"}
 	isScope := func(name string) bool { return slices.Contains(scope, name) }
 	isKept := func(name string) bool {
-		ofOneRun := slices.Contains([]string{"local", "from", "output", "format", "json"}, name)
+		ofOneRun := slices.Contains([]string{"local", "from", "output", "format"}, name)
 		varies := isScope(name) || name == "time" || name == "soak" || name == "long-rounds"
 		return !ofOneRun && !varies && joining.Flags().Lookup(name) == nil
 	}

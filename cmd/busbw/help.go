@@ -168,14 +168,3 @@ func listCommands(commands []*cobra.Command) string {
 	}
 	return b.String()
 }
-
-// keepFormerName lets a flag be given by the name that it had in a release. Help does not show that name.
-func keepFormerName(fl *pflag.FlagSet, former, name string) {
-	others := fl.GetNormalizeFunc()
-	fl.SetNormalizeFunc(func(fl *pflag.FlagSet, given string) pflag.NormalizedName {
-		if given == former {
-			given = name
-		}
-		return others(fl, given)
-	})
-}

@@ -113,9 +113,8 @@ func TestHelpOfEveryCommand(t *testing.T) {
 	}
 }
 
-func TestFormerFlagNames(t *testing.T) {
-	for _, c := range [][3]string{{"accept", "out", "output"}, {"watch", "history", "output"}, {"link", "size", "bytes"},
-		{"link", "duration", "time"}, {"run", "repeat", "soak"}, {"watch", "for", "soak"}, {"map", "file", "output"}, {"man", "dir", "output"}} {
+func TestPerftestNamesOfFlags(t *testing.T) {
+	for _, c := range [][3]string{{"link", "size", "bytes"}, {"link", "duration", "time"}} {
 		cmd, _, _ := rootCommand().Find(c[:1])
 		if err := cmd.ParseFlags([]string{"--" + c[1], "0"}); err != nil || !cmd.Flags().Changed(c[2]) {
 			t.Errorf("%s --%s does not set --%s: %v", c[0], c[1], c[2], err)

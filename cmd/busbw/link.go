@@ -87,7 +87,7 @@ Exit status: 0 success; 1 error, or --min without a bandwidth test; 2 usage erro
 	fl.SortFlags = false
 	fl.StringSliceVar(&f.tests, "test", []string{"write_bw", "write_lat"}, "tests: "+strings.Join(rdma.Kinds(), ", "))
 	fl.VarP(&f.size, "bytes", "s", "message size (latency tests: 8 by default)")
-	keepFormerName(fl, "size", "bytes") // as in perftest
+	addPerftestName(fl, "size", "bytes")
 	fl.BoolVarP(&f.all, "all", "a", false, "all powers of two from 2 B to 8 MiB")
 	fl.IntVarP(&f.QPs, "qp", "q", 1, "queue pairs in bandwidth tests; unless given, a bond gets four for each member")
 	fl.IntVarP(&f.Depth, "tx-depth", "t", 128, "outstanding messages per queue pair")
@@ -95,7 +95,7 @@ Exit status: 0 success; 1 error, or --min without a bandwidth test; 2 usage erro
 	fl.IntVarP(&f.count, "iters", "n", 0, "messages per round (0: automatic)")
 	fl.VarP((*secondsOrDuration)(&f.duration), "time", "D",
 		"time per size, as a `duration` or in seconds; the time of every round or message is stored")
-	keepFormerName(fl, "duration", "time") // as in perftest
+	addPerftestName(fl, "duration", "time")
 	f.addPerftestFlags(fl)
 	cmd.SetFlagErrorFunc(perftestFlagError)
 	f.local = "2x1"

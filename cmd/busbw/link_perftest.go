@@ -106,6 +106,17 @@ func (d *secondsOrDuration) Set(text string) error {
 	return nil
 }
 
+// addPerftestName lets a flag be given by the name that perftest has for it. Help does not show that name.
+func addPerftestName(fl *pflag.FlagSet, perftest, name string) {
+	others := fl.GetNormalizeFunc()
+	fl.SetNormalizeFunc(func(fl *pflag.FlagSet, given string) pflag.NormalizedName {
+		if given == perftest {
+			given = name
+		}
+		return others(fl, given)
+	})
+}
+
 // perftestFlagError is flagError with the reason for each flag that only perftest has.
 func perftestFlagError(cmd *cobra.Command, err error) error {
 	absent, ok := errors.AsType[*pflag.NotExistError](err)

@@ -47,7 +47,6 @@ make install include the pages.`,
 		},
 	}
 	cmd.Flags().StringVar(&dir, "output", "", "write all pages to this directory")
-	keepFormerName(cmd.Flags(), "dir", "output")
 	return cmd
 }
 

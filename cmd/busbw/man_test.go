@@ -15,7 +15,7 @@ import (
 func TestManPages(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "man1")
-	if _, errs, status := clitest.Run(t, "man", "--dir", dir); status != exitOK {
+	if _, errs, status := clitest.Run(t, "man", "--output", dir); status != exitOK {
 		t.Fatalf("exit %d: %s", status, errs)
 	}
 	pages, _ := filepath.Glob(filepath.Join(dir, "busbw*.1"))

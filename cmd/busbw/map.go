@@ -89,7 +89,6 @@ node that has gone is reported as changed, and only once.`,
 	fl.StringSliceVar(&f.from, "from", nil,
 		"files or directories with output of ibnetdiscover, iblinkinfo, lldpctl, show lldp, mlxlink -m, ethtool -m")
 	fl.StringVar(&f.file, "output", cableMap, "the map to compare with and overwrite; the previous one is kept as FILE.old")
-	keepFormerName(fl, "file", "output")
 	formatFlag(fl, &f.format, mapFormats().Names())
 	f.cluster.add(cmd)
 	return cmd

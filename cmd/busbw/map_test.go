@@ -46,7 +46,7 @@ func TestMapNamesExchangedCables(t *testing.T) {
 		var out strings.Builder
 		root.SetOut(&out)
 		root.SetErr(&out)
-		root.SetArgs([]string{"map", "--from", from, "--file", file})
+		root.SetArgs([]string{"map", "--from", from, "--output", file})
 		code := exitCode(root.Execute())
 		return out.String(), code
 	}

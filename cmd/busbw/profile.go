@@ -163,13 +163,10 @@ func readProfile(name string) (*profile.Profile, error) {
 	return p, nil
 }
 
-// learnMargin parses "5%", as in compare and sweep, or the fraction "0.05", which earlier releases took.
+// learnMargin parses a percentage. It requires the sign, because 0.05 could mean 5 % or 0.05 %.
 func learnMargin(text string) (float64, error) {
-	margin, err := strconv.ParseFloat(text, 64)
-	if strings.HasSuffix(text, "%") {
-		margin, err = percent(text)
-	}
-	if err != nil || !(margin >= 0 && margin < 1) {
+	margin, err := percent(text)
+	if err != nil || !strings.HasSuffix(text, "%") || margin >= 1 {
 		return 0, usageError{fmt.Errorf("--margin %q: expected a percentage below 100 with its sign, for example 10%%", text)}
 	}
 	return margin, nil

@@ -60,7 +60,7 @@ func TestImportedLogShowsNVLinkBetweenTrays(t *testing.T) {
 }
 
 func TestLearnMargin(t *testing.T) {
-	for text, want := range map[string]float64{"5%": 0.05, "0.05": 0.05, "0.5%": 0.005, "5": 0, "100%": 0, "-1%": 0, "NaN": 0, "": 0} {
+	for text, want := range map[string]float64{"5%": 0.05, "0.05": 0, "0.5%": 0.005, "5": 0, "100%": 0, "-1%": 0, "NaN": 0, "": 0} {
 		if got, err := learnMargin(text); got != want || (err != nil) != (want == 0) {
 			t.Errorf("%q: %g, %v; want %g", text, got, err, want)
 		}

@@ -287,7 +287,7 @@ func checkStoredAcceptance(t *testing.T, f releaseFiles) {
 // Scripts read node_status.txt, so the same acceptance must write the same file today.
 func checkStoredStatuses(t *testing.T, f releaseFiles) {
 	hosttest.NeedNoGPU(t)
-	f.run(t, exitOK, "accept --local 2x1 --bytes 8K --time 1ms --watch 0s --min 0.000001 --min-both 0.000001 --out today")
+	f.run(t, exitOK, "accept --local 2x1 --bytes 8K --time 1ms --watch 0s --min 0.000001 --min-both 0.000001 --output today")
 	if got, want := f.read(t, "today/node_status.txt"), f.read(t, "acceptance/node_status.txt"); !bytes.Equal(got, want) {
 		t.Errorf("node_status.txt has\n%s\nthe release wrote\n%s", got, want)
 	}
@@ -358,7 +358,7 @@ func checkStoredHistory(t *testing.T, f releaseFiles) {
 	if out := f.run(t, exitOK, "watch --from "+name); !strings.Contains(out, fmt.Sprint(rounds, " rounds")) {
 		t.Errorf("want %d rounds in\n%s", rounds, out)
 	}
-	cmd, _, _ := clitest.Command(t, "watch", "--local", "2x1", "--every", "1s", "--share", "100", "--history", f.path(name))
+	cmd, _, _ := clitest.Command(t, "watch", "--local", "2x1", "--every", "1s", "--share", "100", "--output", f.path(name))
 	log := &launch.Tail{}
 	cmd.Stderr = log
 	if err := cmd.Start(); err != nil {

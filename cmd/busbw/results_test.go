@@ -39,7 +39,7 @@ func TestResultsAsJSON(t *testing.T) {
 	if err := os.CopyFS(dir, os.DirFS("testdata/releases/4f6211a")); err != nil {
 		t.Fatal(err)
 	}
-	out, errs, status := clitest.Run(t, "results", "--dir", dir, "--json")
+	out, errs, status := clitest.Run(t, "results", "--dir", dir, "--format", "json")
 	var got []resultsListing
 	if err := json.Unmarshal([]byte(out), &got); err != nil || status != exitOK || len(got) != 1 {
 		t.Fatalf("exit %d, %v: %s%s", status, err, out, errs)
@@ -57,7 +57,7 @@ func TestWatchAsJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, want := clitest.Run(t, "watch", "--from", history)
-	out, errs, status := clitest.Run(t, "watch", "--from", history, "--json")
+	out, errs, status := clitest.Run(t, "watch", "--from", history, "--format", "json")
 	var got watchReport
 	if err := json.Unmarshal([]byte(out), &got); err != nil || status != want || got.Rounds == 0 || got.Conclusion.Change == "" {
 		t.Errorf("exit %d, want %d; %v: %s%s", status, want, err, out, errs)
@@ -67,7 +67,7 @@ func TestWatchAsJSON(t *testing.T) {
 // A profile in JSON is a profile.
 func TestProfileAsJSON(t *testing.T) {
 	t.Parallel()
-	out, errs, _ := clitest.Run(t, "profile", "list", "--json")
+	out, errs, _ := clitest.Run(t, "profile", "list", "--format", "json")
 	var listed []listedProfile
 	if err := json.Unmarshal([]byte(out), &listed); err != nil || len(listed) != len(profile.Names()) {
 		t.Fatalf("%v: %s%s", err, out, errs)
@@ -77,7 +77,7 @@ func TestProfileAsJSON(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out, errs, _ := clitest.Run(t, "profile", "show", l.Name, "--json")
+		out, errs, _ := clitest.Run(t, "profile", "show", l.Name, "--format", "json")
 		got, err := profile.Parse(strings.NewReader(out), l.Name)
 		want.Selector = "" // no file states it
 		if err != nil || !json.Valid([]byte(out)) || !reflect.DeepEqual(got, want) {

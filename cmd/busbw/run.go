@@ -68,7 +68,6 @@ func (f *runFlags) newCommand() *cobra.Command {
 	fl.IntVar(&f.Launches, "launches", 1, "number of times to start all ranks afresh; each launch is one independent sample")
 	fl.DurationVar(&f.Repeat, "soak", 0,
 		"repeat for this long (for example 24h) and report what slowed down, when, and what changed with it")
-	keepFormerName(fl, "repeat", "soak")
 	f.addNodeFlags(cmd, trialShape)
 	fl.Lookup("local").Usage += localOnNCCL + ". On two or three GPUs, that is the default of both engines"
 	f.addWaitFlags(fl)

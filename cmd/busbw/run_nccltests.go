@@ -37,7 +37,7 @@ func (f *runFlags) applyOutputFlags(fl *pflag.FlagSet) error {
 	default:
 		f.Launches = f.cycles
 	}
-	if f.as.isSet() && len(f.Counts) <= 1 && !fl.Changed("format") && !fl.Changed("json") {
+	if f.as.isSet() && len(f.Counts) <= 1 && !fl.Changed("format") {
 		f.format = fmtutil.NCCLFormat
 	}
 	if f.format == fmtutil.NCCLFormat || f.jsonFile != "" {

@@ -198,7 +198,7 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 // isUnstoredFlag reports whether a flag is omitted from Manifest.Flags, because the manifest has a field for it or
 // it applies to one invocation only.
 func isUnstoredFlag(flag string) bool {
-	return slices.Contains([]string{"resume", "output", "budget", "format", "json", "launches", "aa", "sudo",
+	return slices.Contains([]string{"resume", "output", "budget", "format", "launches", "aa", "sudo",
 		"seed", "env", "matrix", "file", "engine", settings.LibraryName, settings.RegisterName, settings.GraphsName}, flag)
 }
 

@@ -15,7 +15,6 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/document"
 	"busbw/coordinator/measure"
-	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/textio"
@@ -52,15 +51,10 @@ func flagError(c *cobra.Command, err error) error {
 	return usageError{fmt.Errorf("%w; see %s --help", err, c.CommandPath())}
 }
 
-// formatFlag registers --format, whose default is the first of formats. --json is a released name for --format json.
+// formatFlag registers --format, whose default is the first of formats.
 func formatFlag(fl *pflag.FlagSet, format *string, formats []string) {
 	fl.StringVar(format, "format", formats[0], "one of "+strings.Join(formats, ", "))
 	setValues(fl, "format", formats)
-	fl.BoolFunc("json", "the same as --format json", func(string) error {
-		*format = fmtutil.JSONFormat
-		return nil
-	})
-	fl.Lookup("json").Hidden = true
 }
 
 // checkedFormatFlag is like formatFlag, and refuses an unknown format before the command runs.

@@ -64,18 +64,8 @@ func TestPlural(t *testing.T) {
 	}
 }
 
-// Every command has both --format and --json, or neither.
-func TestJSONFlags(t *testing.T) {
-	for _, c := range rootCommand().Commands() {
-		format, short := c.Flags().Lookup("format"), c.Flags().Lookup("json")
-		if (format == nil) != (short == nil) {
-			t.Errorf("busbw %s: --format %t, --json %t", c.Name(), format != nil, short != nil)
-		}
-		if format != nil && (c.Flags().Set("json", "true") != nil || format.Value.String() != "json") {
-			t.Errorf("busbw %s --json: format %s", c.Name(), format.Value)
-		}
-	}
-	for _, args := range []string{"version --json", "version --format json", "topo --root testdata --format xml"} {
+func TestFormatFlag(t *testing.T) {
+	for _, args := range []string{"version --format json", "topo --root testdata --format xml"} {
 		out, errs, status := clitest.Run(t, strings.Fields(args)...)
 		if strings.HasSuffix(args, "xml") {
 			if status != exitUsage || !strings.Contains(errs, "table, json") {
@@ -114,6 +104,8 @@ func TestDidYouMean(t *testing.T) {
 		"run --secretfile key":  "did you mean --secret-file?",
 		"run --lunches 3":       "did you mean --launches?",
 		"run --frobnicate-this": "unknown flag: --frobnicate-this; see",
+		"accept --out d":        "did you mean --output?",
+		"report --json":         "unknown flag: --json",
 		"version extra":         "takes no argument",
 	} {
 		refused(t, want, strings.Fields(args)...)

@@ -86,11 +86,9 @@ failed test, a fallback to TCP or to host memory, or a missing node, also earlie
 	fl.SortFlags = false
 	fl.StringVar(&f.from, "from", "", "judge this history, or the results of busbw run --soak, instead of measuring")
 	fl.DurationVar(&f.Length, "soak", 0, "keep testing for this long (0: until Ctrl-C)")
-	keepFormerName(fl, "for", "soak")
 	fl.Float64Var(&f.Share, "share", 1, "maximum percentage of the time that a node's links carry tests")
 	fl.DurationVar(&f.Every, "every", 30*time.Second, "minimum time between tests")
 	fl.StringVar(&f.History, "output", "watch.jsonl.zst", "history file, which the next busbw watch continues")
-	keepFormerName(fl, "history", "output")
 	fl.VarP((*size)(&f.Bytes), "bytes", "b", "message size")
 	fl.StringVar(&f.Memory, "memory", bench.MemoryAuto, pairMemoryUsage)
 	formatFlag(fl, &f.format, tableOrJSON())

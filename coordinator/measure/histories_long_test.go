@@ -140,7 +140,7 @@ const (
 	resumeTime = 2 * time.Minute  // to a worker that is back: the longest pause, a failed start and a round
 )
 
-// check tests the rules that watch and run --repeat share, and returns the stored records.
+// check tests the rules that watch and run --soak share, and returns the stored records.
 func (r longRun) check(t *testing.T) []record.Result {
 	t.Helper()
 	stored, _, err := store.ReadFile(r.file)

@@ -20,9 +20,9 @@ func TestAccept(t *testing.T) {
 			"rdma link add rxe1 type rxe netdev mv0; await 10.78.0.1 10.78.0.2 10.78.0.3; "
 		worker = port + "./busbw worker --secret-file key --ranks 1 "
 		step   = "accept() { ./busbw accept --secret-file key --join 10.77.0.1 --bind 10.77.0.1:0 " +
-			"--nodes 3 --bytes 64K --watch 0s --format md --out /out/$1 ${2:-} ${3:-}; echo $1 STATUS $?; }; " +
+			"--nodes 3 --bytes 64K --watch 0s --format md --output /out/$1 ${2:-} ${3:-}; echo $1 STATUS $?; }; " +
 			"reach() { touch /out/to-$1; until [ -e /out/is-$1 ]; do usleep 200000; done; }; "
-		script = step + "accept learn; ./busbw profile learn --margin 0.7 --name lab /out/learn/results.jsonl.zst > lab.yaml; cp lab.yaml /out; " +
+		script = step + "accept learn; ./busbw profile learn --margin 70% --name lab /out/learn/results.jsonl.zst > lab.yaml; cp lab.yaml /out; " +
 			"reach slow; accept slow --profile ./lab.yaml; reach down; accept down --profile ./lab.yaml; touch /out/to-over; kill $W; "
 		faults = "on() { until [ -e /out/to-$1 ]; do usleep 200000; done; }; on slow; /bin/tc qdisc add dev mv0 root netem rate 2mbit limit 1000; touch /out/is-slow; " +
 			"on down; /bin/tc qdisc del dev mv0 root; ip link set mv0 down; touch /out/is-down; on over; kill $W; "

@@ -14,7 +14,7 @@ func TestProfileTestsThisNode(t *testing.T) {
 	m := New(platform("hgx-h100"), 1)
 	dir := install(t, m)
 	writeProfile(t, dir, "hgx-h100-ndr", testLimits)
-	code, out, errs := runIn(t, dir, m, strings.Fields("accept --profile ./own.yaml --time 2ms --bytes 64K --watch 0 --out out")...)
+	code, out, errs := runIn(t, dir, m, strings.Fields("accept --profile ./own.yaml --time 2ms --bytes 64K --watch 0 --output out")...)
 	passing, _ := os.ReadFile(filepath.Join(dir, "out", "passing_nodes.txt"))
 	names := strings.Fields(string(passing))
 	if code != 0 || len(names) != 1 || names[0] == "local0" || !strings.Contains(errs, "1 worker with 8 ranks") {

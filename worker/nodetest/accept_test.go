@@ -50,7 +50,7 @@ type acceptance struct {
 // runAccept runs busbw accept in dir, and has it write its reports to dir/out.
 func runAccept(t *testing.T, dir string, flags []string) acceptance {
 	t.Helper()
-	code, said, errs := outsideWith(t, dir, []string{"COLUMNS=120"}, append([]string{"accept", "--out", "out"}, flags...)...)
+	code, said, errs := outsideWith(t, dir, []string{"COLUMNS=120"}, append([]string{"accept", "--output", "out"}, flags...)...)
 	b, err := os.ReadFile(filepath.Join(dir, "out/report.json"))
 	if err != nil {
 		t.Fatalf("exit %d, %v\n%s%s", code, err, said, errs)

@@ -25,7 +25,7 @@ import (
 // topologyOf returns the topology of the machine that is installed in dir.
 func topologyOf(t *testing.T, dir string, m *Machine) record.Topology {
 	t.Helper()
-	_, out, errs := runIn(t, dir, m, "topo", "--json")
+	_, out, errs := runIn(t, dir, m, "topo", "--format", "json")
 	var r struct{ Nodes []record.Topology }
 	if err := json.Unmarshal([]byte(out), &r); err != nil || len(r.Nodes) != 1 {
 		t.Fatalf("topo: %v\n%s%s", err, out, errs)

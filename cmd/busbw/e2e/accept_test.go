@@ -22,7 +22,7 @@ func TestAccept(t *testing.T) {
 	dir := t.TempDir()
 	out := filepath.Join(dir, "good")
 	text, errs, status := clitest.Run(t, "accept", "--local", "2x2", "--bytes", "64K", "--time", "1ms",
-		"--watch", "0s", "--min", "0.000001", "--min-both", "0.000001", "--out", out, "--format", "json")
+		"--watch", "0s", "--min", "0.000001", "--min-both", "0.000001", "--output", out, "--format", "json")
 	if status != exitOK {
 		t.Fatalf("exit %d: %s%s", status, text, errs)
 	}
@@ -69,7 +69,7 @@ func TestAccept(t *testing.T) {
 		t.Fatal(err)
 	}
 	out = filepath.Join(dir, "bad")
-	text, errs, status = clitest.Run(t, "accept", "--local", "2x1", "--bytes", "64K", "--time", "1ms", "--watch", "0s", "--profile", mine, "--out", out)
+	text, errs, status = clitest.Run(t, "accept", "--local", "2x1", "--bytes", "64K", "--time", "1ms", "--watch", "0s", "--profile", mine, "--output", out)
 	if status != exitFound || !strings.Contains(text, "every pair") || read(out, "failing_nodes.txt") != "local0\nlocal1\n" {
 		t.Errorf("exit %d: %s%s", status, text, errs)
 	}
@@ -77,7 +77,7 @@ func TestAccept(t *testing.T) {
 		return
 	}
 	// Two nodes without limits are inconclusive. Their empty intra scope is not a gap.
-	text, errs, status = clitest.Run(t, "accept", "--local", "2x1", "--bytes", "64K", "--time", "1ms", "--watch", "0s", "--format", "json", "--out", filepath.Join(dir, "open"))
+	text, errs, status = clitest.Run(t, "accept", "--local", "2x1", "--bytes", "64K", "--time", "1ms", "--watch", "0s", "--format", "json", "--output", filepath.Join(dir, "open"))
 	rep = accept.Report{}
 	if err := json.Unmarshal([]byte(text), &rep); err != nil {
 		t.Fatal(err)
@@ -114,7 +114,7 @@ func TestAcceptBesideADeadWorker(t *testing.T) {
 		_ = dying.Process.Kill()
 		_ = dying.Wait()
 		dir := t.TempDir()
-		out, errs, status := clitest.Run(t, slices.Concat(strings.Fields("accept --bytes 64K --min 0.00001 --min-both 0.00001 "+flags), []string{"--out", dir}, join)...)
+		out, errs, status := clitest.Run(t, slices.Concat(strings.Fields("accept --bytes 64K --min 0.00001 --min-both 0.00001 "+flags), []string{"--output", dir}, join)...)
 		if failing, _ := os.ReadFile(filepath.Join(dir, "failing_nodes.txt")); status != exitFound || string(failing) != "dead\n" {
 			t.Errorf("%q: exit %d, failing %q\n%s%s", flags, status, failing, out, errs)
 		}
@@ -129,7 +129,7 @@ func TestAcceptSoak(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "out")
 	errs := &launch.Tail{}
 	cmd, out, _ := clitest.Command(t,
-		append([]string{"accept", "--soak", "25s", "--min", "0.001", "--min-both", "0.001", "--bytes", "64K", "--time", "30ms", "--watch", "0s", "--out", folder}, join...)...)
+		append([]string{"accept", "--soak", "25s", "--min", "0.001", "--min-both", "0.001", "--bytes", "64K", "--time", "30ms", "--watch", "0s", "--output", folder}, join...)...)
 	cmd.Stderr = errs
 	f.inside(t, cmd, f.nodes-1)
 	if err := cmd.Start(); err != nil {

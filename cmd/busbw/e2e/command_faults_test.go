@@ -176,9 +176,9 @@ func (c *faultCluster) checkSweep(dir string) {
 const (
 	sweepArgs  = "sweep --nodes 2 --env NCCL_ALGO=Ring,Tree --sizes 8 --time 500ms --aa 0 --launches 2 --seed 1 --output s"
 	watchArgs  = "watch --every 1s --share 100 --bytes 64K"
-	repeatArgs = "run --nodes 3 --op all_reduce --scope global --sizes 64K --time 50ms --repeat 1h --output r.jsonl.zst"
+	repeatArgs = "run --nodes 3 --op all_reduce --scope global --sizes 64K --time 50ms --soak 1h --output r.jsonl.zst"
 	pairsArgs  = "pairs --nodes 5 --bytes 64K --time 300ms --min 0.00001 --output p.jsonl.zst"
-	acceptArgs = "accept --nodes 4 --bytes 64K --time 2ms --watch 0 --min 0.00001 --min-both 0.00001 --out a"
+	acceptArgs = "accept --nodes 4 --bytes 64K --time 2ms --watch 0 --min 0.00001 --min-both 0.00001 --output a"
 )
 
 // A closed terminal ends a command like SIGTERM, however often it sends SIGHUP. Under nohup the command goes on.

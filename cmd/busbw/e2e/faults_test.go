@@ -218,7 +218,7 @@ func crashRunner(t *testing.T, worker int) {
 	}
 }
 
-// watch, even between two tests, and run --repeat report a killed worker as gone, not as slow.
+// watch, even between two tests, and run --soak report a killed worker as gone, not as slow.
 func TestWorkerGone(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for timeouts")
@@ -229,8 +229,8 @@ func TestWorkerGone(t *testing.T) {
 		next        string
 		pause       time.Duration
 	}{
-		{"watch", "watching 2 nodes", []string{"watch", "--local", "2x1", "--for", "9s"}, "", 3 * time.Second}, // the first test is done, and no other is due
-		{"repeat", "a round of ", []string{"run", "--local", "2x1", "--repeat", "12s", "--op", "all_reduce",
+		{"watch", "watching 2 nodes", []string{"watch", "--local", "2x1", "--soak", "9s"}, "", 3 * time.Second}, // the first test is done, and no other is due
+		{"repeat", "a round of ", []string{"run", "--local", "2x1", "--soak", "12s", "--op", "all_reduce",
 			"--scope", "cross", "--sizes", "8", "--time", "10ms", "--output", "r.jsonl"}, "--resume r.jsonl", time.Second},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -108,7 +108,7 @@ func TestAChangedFileIsAnotherSetting(t *testing.T) {
 		t.Error(out)
 	}
 	expect(exitUsage, "Ring", "run --launches 2 --resume tree.jsonl"+flags)
-	expect(exitUsage, "Ring", "run --repeat 1s --resume tree.jsonl"+flags)
+	expect(exitUsage, "Ring", "run --soak 1s --resume tree.jsonl"+flags)
 	expect(0, "Tree", "run --launches 2 --resume tree.jsonl"+flags)
 
 	expect(0, "Tree", "sweep --aa 0 --launches 2 --output s --env NCCL_PROTO=LL"+flags)

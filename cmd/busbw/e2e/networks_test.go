@@ -129,7 +129,7 @@ func TestLoginNodeChoosesTheDataNetwork(t *testing.T) {
 	}
 
 	dir := filepath.Join(t.TempDir(), "out")
-	cmd, out, errs := s.command(t, 2, append([]string{"accept", "--bytes", "64K", "--time", "1ms", "--min", "100", "--out", dir}, join...)...)
+	cmd, out, errs := s.command(t, 2, append([]string{"accept", "--bytes", "64K", "--time", "1ms", "--min", "100", "--output", dir}, join...)...)
 	cmd.Env = append(cmd.Env, "NCCL_SOCKET_IFNAME=rail0")
 	if status := clitest.ExitCode(cmd.Run()); status != exitFound || !strings.Contains(out.String(), "--iface rail0") {
 		t.Errorf("exit %d, want %d and a next command for the same network\n%s%s", status, exitFound, out, errs)

@@ -36,7 +36,7 @@ func TestChoosingNodes(t *testing.T) {
 		{"run --nodelist= " + quick, 2, "--nodelist names no node", "(127."},
 		{"run --nodelist w[3-1]", 2, "ascending range", "(127."},
 		{"members --exclude " + failing, 0, "--exclude: no worker is named down", "w0"},
-		{"watch --nodelist w[2-4] --for 1s", anyStatus, "--nodelist: no worker is named w4\nwatching 2 nodes", "w0"},
+		{"watch --nodelist w[2-4] --soak 1s", anyStatus, "--nodelist: no worker is named w4\nwatching 2 nodes", "w0"},
 		{"topo --exclude w[0-3]", 1, "--exclude leaves out every worker", "w0"},
 		{"check --nodelist w3,w4 --wait 1s --watch 0", 3, "no worker has this name", "w0"},
 		{"sweep --env NCCL_ALGO=Tree --launches 2 --aa 0 --exclude " + failing + " --nodes 2 --output " + sweep + quick, 0, "2 of 2", "w0"},
@@ -66,7 +66,7 @@ func TestSuggestedRetestRuns(t *testing.T) {
 	profile := filepath.Join(dir, "it's mine.yaml")
 	clitest.WriteFile(t, profile, "name: mine\nlimits:\n  - {test: pair, at_least: 0.000001, unit: GB/s, source: a test}\n"+
 		"  - {test: pair both ways, at_least: 0.000001, unit: GB/s, source: a test}\n")
-	flags := strings.Fields("accept --nodelist w[0-2] --wait 1s --bytes 64K --time 1ms --watch 0s --json --profile")
+	flags := strings.Fields("accept --nodelist w[0-2] --wait 1s --bytes 64K --time 1ms --watch 0s --format json --profile")
 	out, errs, status := clitest.Run(t, slices.Concat(flags, []string{profile}, join)...)
 	var report accept.Report
 	if err := json.Unmarshal([]byte(out), &report); err != nil || status != exitFound || len(report.Failures) != 1 {
@@ -77,7 +77,7 @@ func TestSuggestedRetestRuns(t *testing.T) {
 		t.Fatalf("the failure has %q, and the conclusion %q", command, report.Conclusion.Next)
 	}
 	retest := func() (string, int) {
-		sh := exec.CommandContext(t.Context(), "sh", "-c", `busbw() { "$0" "$@"; }; `+command+" --out again", clitest.Binary())
+		sh := exec.CommandContext(t.Context(), "sh", "-c", `busbw() { "$0" "$@"; }; `+command+" --output again", clitest.Binary())
 		sh.Dir = dir
 		out, err := sh.CombinedOutput()
 		return string(out), clitest.ExitCode(err)

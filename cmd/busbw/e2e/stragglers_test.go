@@ -363,7 +363,7 @@ func TestRepeatNamesWhatGetsSlower(t *testing.T) {
 	join := f.workers(t, 1)
 	file := filepath.Join(t.TempDir(), "r.jsonl")
 	cmd, out, _ := clitest.Command(t,
-		append([]string{"run", "--repeat", "2m", "--op", "all_reduce", "--scope", "cross", "--sizes", "64K", "--time", "10ms", "-w", "2", "--output", file}, join...)...)
+		append([]string{"run", "--soak", "2m", "--op", "all_reduce", "--scope", "cross", "--sizes", "64K", "--time", "10ms", "-w", "2", "--output", file}, join...)...)
 	errs := &launch.Tail{}
 	cmd.Stderr = errs
 	f.inside(t, cmd, f.nodes-1)

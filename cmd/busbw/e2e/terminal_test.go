@@ -72,7 +72,7 @@ func TestLinesFitTheTerminal(t *testing.T) {
 		"sweep --env NCCL_ALGO=Tree --launches 2 --aa 0 --sizes 8 -n 5",
 		"pairs --local 3x1 --time 2ms --bytes 64K",
 		"accept --local 3x1 --time 2ms --bytes 64K --watch 0s --profile hgx-h100-ndr",
-		"watch --local 3x1 --bytes 64K --for 1s",
+		"watch --local 3x1 --bytes 64K --soak 1s",
 		"check --all --watch 0s",
 		"topo",
 		"topo --from " + matrix,

@@ -59,7 +59,7 @@ func TestTopoOfCopies(t *testing.T) {
 		symlink(t, "../../devices/pci0000:20/0000:20:01.0/0000:21:00.0/net/eth0", filepath.Join(root, "sys/class/net/eth0"))
 		clitest.WriteFile(t, filepath.Join(root, "proc/driver/nvidia/gpus/0000:11:00.0/information"), "Model: NVIDIA H100 80GB HBM3")
 	}
-	cmd, out, errs := clitest.Command(t, "topo", "--json", "--root", filepath.Join(dir, "a"), "--root", filepath.Join(dir, "b"), "--root", filepath.Join(dir, "c"))
+	cmd, out, errs := clitest.Command(t, "topo", "--format", "json", "--root", filepath.Join(dir, "a"), "--root", filepath.Join(dir, "b"), "--root", filepath.Join(dir, "c"))
 	err := cmd.Run()
 	var r topoJSON
 	if jerr := json.Unmarshal(out.Bytes(), &r); jerr != nil || clitest.ExitCode(err) != exitFound || len(r.Nodes) != 3 {
@@ -137,7 +137,7 @@ func TestTopoOfMembers(t *testing.T) {
 	var err error
 	for deadline := time.Now().Add(20 * time.Second); len(r.Nodes) < 2 && time.Now().Before(deadline); {
 		var cmd *exec.Cmd
-		cmd, out, errs = clitest.Command(t, "topo", "--secret-file", key, "--bind", "127.0.0.1:0", "--join", at, "--json")
+		cmd, out, errs = clitest.Command(t, "topo", "--secret-file", key, "--bind", "127.0.0.1:0", "--join", at, "--format", "json")
 		err = cmd.Run()
 		r = topoJSON{}
 		json.Unmarshal(out.Bytes(), &r) // judged below
@@ -176,7 +176,7 @@ func TestTopoFromFolder(t *testing.T) {
 	}
 }
 
-// topoJSON is the output of busbw topo --json.
+// topoJSON is the output of busbw topo --format json.
 type topoJSON struct {
 	Nodes []record.Topology `json:"nodes"`
 	Odd   []string          `json:"odd"`

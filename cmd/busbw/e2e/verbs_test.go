@@ -224,7 +224,7 @@ func TestWatchStreams(t *testing.T) {
 	join = join[:slices.Index(join, "--nodes")] // a watch waits for no number of nodes
 	history := filepath.Join(t.TempDir(), "h.jsonl")
 	for _, c := range []struct{ flag, memory string }{{"auto", "cuda"}, {"host", "host"}} {
-		cmd, out, errs := clitest.Command(t, append(strings.Fields("watch --bytes 64K --every 500ms --for 5s --memory "+c.flag+" --history "+history), join...)...)
+		cmd, out, errs := clitest.Command(t, append(strings.Fields("watch --bytes 64K --every 500ms --soak 5s --memory "+c.flag+" --output "+history), join...)...)
 		if status := clitest.ExitCode(cmd.Run()); status != exitOK {
 			t.Fatalf("exit %d\n%s\n%s", status, out, errs)
 		}

@@ -33,7 +33,7 @@ func TestWatch(t *testing.T) {
 	}
 	alone := beside()
 	errs := &launch.Tail{}
-	watch, out, _ := clitest.Command(t, append([]string{"watch", "--history", history, "--every", "1ms", "--share", "100", "--bytes", "64K"}, cluster...)...)
+	watch, out, _ := clitest.Command(t, append([]string{"watch", "--output", history, "--every", "1ms", "--share", "100", "--bytes", "64K"}, cluster...)...)
 	watch.Stderr = errs
 	f.inside(t, watch, f.nodes-1)
 	if err := watch.Start(); err != nil {
@@ -63,7 +63,7 @@ func checkPairsOfHistory(t *testing.T, history string) {
 	t.Helper()
 	// Half of a transfer fits the shaper's burst, so it may reach twice the link's rate.
 	const maxGBps, maxSlowedGBps = 2.5 * 0.05, 2.5 * 0.005
-	out, errs, status := clitest.Run(t, "pairs", "--from", history, "--min", "1", "--json")
+	out, errs, status := clitest.Run(t, "pairs", "--from", history, "--min", "1", "--format", "json")
 	var doc struct {
 		Verdict record.Verdict
 		Nodes   []string
@@ -99,7 +99,7 @@ func TestWatchHistory(t *testing.T) {
 	history := filepath.Join(t.TempDir(), "w.jsonl.zst")
 	size := int64(0)
 	for i := range 2 {
-		out, errs, status := clitest.Run(t, "watch", "--local", "2x1", "--for", "5s", "--every", "100ms", "--share", "100", "--history", history)
+		out, errs, status := clitest.Run(t, "watch", "--local", "2x1", "--soak", "5s", "--every", "100ms", "--share", "100", "--output", history)
 		info, err := os.Stat(history)
 		if status != exitOK || err != nil || info.Size() <= size || !strings.Contains(out, "change ") || i == 1 && strings.Contains(errs, "history of 0 tests") {
 			t.Fatalf("%d: exit %d, %v: %s%s", i, status, err, out, errs)
