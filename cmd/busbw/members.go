@@ -118,9 +118,6 @@ func queryMembers(ctx context.Context, c *launch.Client, all []cluster.Member) [
 			return
 		}
 		out[i].Busy = info.Busy
-		if info.Busy == nil && info.Job != "" {
-			out[i].Busy = &launch.Activity{Job: info.Job} // an older release
-		}
 	})
 	return out
 }

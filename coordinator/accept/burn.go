@@ -13,7 +13,7 @@ import (
 // BurnReading is one check of a GPU's compute load.
 type BurnReading struct {
 	Node, Device string
-	PCI          string // "" from workers of earlier releases
+	PCI          string
 	Kind         string // equal for GPUs that should perform alike
 	GFLOPS       float64
 	Threads      int

@@ -16,7 +16,7 @@ import (
 type symptom struct{ id, port, state string }
 
 func symptomOf(f *record.Finding) symptom {
-	state := cmp.Or(f.State, f.Got) // workers of earlier releases send only the texts
+	state := cmp.Or(f.State, f.Got) // findings about bond members and missing ports have no State
 	switch {
 	case f.ID != findingid.RDMAPortState:
 		return symptom{id: f.ID}

@@ -123,7 +123,7 @@ func TestDiagnosisOfDevices(t *testing.T) {
 	in.Results[3] = hostToDeviceResult("n0", 3, 20)
 	in.Results[3].Devices = []record.Device{record.GPUDevice(3, "0000:13:00.0")}
 	for address, want := range map[string]bool{"0000:13:00.1": true, "0000:14:00.0": false, "": false} {
-		in.Findings[0].Slot.PCI = address
+		in.Findings[0].Device.PCI = address
 		if ds := diagnose(in); len(ds) != 1 || strings.HasPrefix(ds[0].Cause, "PCIe slot") != want {
 			t.Errorf("a slot at %q: %+v", address, ds)
 		}

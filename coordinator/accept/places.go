@@ -44,11 +44,7 @@ func (in *Input) placeOf(node string, d record.Device, class record.DeviceClass,
 // locate sets the depth and the places of a problem that is a finding about one node.
 func (in *Input) locate(p *problem) {
 	f, s := &p.finding, findingid.Of(p.finding.ID).Scope
-	device := f.Device
-	if f.Slot != nil && device == (record.Device{}) { // from a worker of an earlier release
-		device.PCI = f.Slot.PCI
-	}
-	own := in.placeOf(f.Node, device, classOf(s), s.Area)
+	own := in.placeOf(f.Node, f.Device, classOf(s), s.Area)
 	p.depth = s.Depth
 	switch {
 	case s.Depth == findingid.AtNode && own.isSingle():

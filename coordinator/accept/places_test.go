@@ -216,14 +216,13 @@ func TestPlacesOfAFinding(t *testing.T) {
 		depth   findingid.Depth
 		want    string
 	}{
-		"a slot of an earlier release": {slot(record.Device{}), findingid.AtCheck, "3b//s"},
-		"a slot with its device":       {slot(record.Device{PCI: "4c"}), findingid.AtCheck, "4c//s"},
-		"the limit of a port":          {failureAt("a", findingid.Limit, nic), findingid.AtPartner, "mlx5_0:1/n/slpc"},
-		"the limit of the GPUs":        {failureAt("a", findingid.Limit, record.Device{Class: record.GPUs}), findingid.AtNode, "/g/lc"},
-		"GPUDirect of a port":          {failureAt("a", findingid.GPUDirect, nic), findingid.AtGPU, "mlx5_0:1/n/lp"},
-		"the NVLinks of a GPU":         {failureAt("a", findingid.Hardware, gpu), findingid.AtCount, "GPU 0//li"},
-		"a bridge":                     {failureAt("a", findingid.PCIeAER, record.Device{PCI: "ff"}, gpu), findingid.AtBridge, "ff//s GPU 0/g/s"},
-		"a loopback uses no NVLink":    {failureAt("a", findingid.NICLoopback, nic, gpu), findingid.AtDevice, "mlx5_0:1/n/slpc GPU 0/g/spc"},
+		"a slot with its device":    {slot(record.Device{PCI: "4c"}), findingid.AtCheck, "4c//s"},
+		"the limit of a port":       {failureAt("a", findingid.Limit, nic), findingid.AtPartner, "mlx5_0:1/n/slpc"},
+		"the limit of the GPUs":     {failureAt("a", findingid.Limit, record.Device{Class: record.GPUs}), findingid.AtNode, "/g/lc"},
+		"GPUDirect of a port":       {failureAt("a", findingid.GPUDirect, nic), findingid.AtGPU, "mlx5_0:1/n/lp"},
+		"the NVLinks of a GPU":      {failureAt("a", findingid.Hardware, gpu), findingid.AtCount, "GPU 0//li"},
+		"a bridge":                  {failureAt("a", findingid.PCIeAER, record.Device{PCI: "ff"}, gpu), findingid.AtBridge, "ff//s GPU 0/g/s"},
+		"a loopback uses no NVLink": {failureAt("a", findingid.NICLoopback, nic, gpu), findingid.AtDevice, "mlx5_0:1/n/slpc GPU 0/g/spc"},
 		"copies over PCIe": {failureAt("pcie", findingid.GPUPeerCopy, gpu, gpuOf(1)), findingid.AtDevice,
 			"GPU 0/g/slpc GPU 1/g/slpc"},
 		"a check on such a node":       {failureAt("pcie", findingid.GPUNVLink, gpu), findingid.AtCheck, "GPU 0/g/li"},

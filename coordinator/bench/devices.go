@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"busbw/coordinator/launch"
@@ -106,12 +105,6 @@ const gpuBurnTimeout = 3 * time.Minute
 // BurnGPUs starts a compute load on the GPUs of all nodes, unless it is running, and returns its state by node. The
 // load lasts until the launch ends.
 func (b *Bench) BurnGPUs(ctx context.Context) ([]launch.GPUBurnReply, error) {
-	for i, o := range b.opened {
-		if !o.SupportsGPUBurn {
-			none := launch.GPUBurnReply{None: launch.NodeName(b.Nodes, i) + " runs an older busbw that cannot load its GPUs"}
-			return slices.Repeat([]launch.GPUBurnReply{none}, len(b.Nodes)), nil
-		}
-	}
 	replies, err := ask[launch.GPUBurnReply](ctx, b, launch.KindGPUBurn, func(int) any { return struct{}{} }, gpuBurnTimeout)
 	for i := range replies {
 		r := &replies[i]

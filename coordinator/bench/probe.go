@@ -114,9 +114,6 @@ func (b *Bench) minTimes(ctx context.Context, c Case, times int) ([]float64, err
 	}
 	var ranks, least []float64
 	for i, r := range got {
-		if r.RankMin == nil {
-			r.RankMin = r.RankP50
-		}
 		if len(r.RankMin) != b.Nodes[i].Ranks {
 			return nil, fmt.Errorf("node %s replied with the times of %d ranks, expected %d",
 				b.Nodes[i].Host, len(r.RankMin), b.Nodes[i].Ranks)

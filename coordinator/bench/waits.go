@@ -13,7 +13,7 @@ import (
 type waitSums struct {
 	ranks       []waits.Times // by global rank
 	collectives float64
-	incomplete  bool // a node did not report them: host memory, NCCL or an older release
+	incomplete  bool // a node did not report them: host memory or NCCL
 }
 
 func (w *waitSums) add(b batchTimes) {

@@ -72,7 +72,6 @@ type Accepted struct {
 // NodeInfo describes the machine of a worker.
 type NodeInfo struct {
 	Host  string    `json:"host"`
-	Job   string    `json:"job,omitempty"` // the running job, if any
 	Busy  *Activity `json:"busy,omitempty"`
 	Tuner bool      `json:"tuner,omitempty"` // it can apply Spec.Tuner
 	// Defaults are the variables that it sets for a job that sets none.
@@ -82,7 +81,7 @@ type NodeInfo struct {
 // Activity describes the command that a worker is busy with.
 type Activity struct {
 	Job     string  `json:"job"`               // empty between launches
-	Command string  `json:"command,omitempty"` // the busbw subcommand; empty for older releases
+	Command string  `json:"command,omitempty"` // the busbw subcommand
 	By      string  `json:"by"`                // the owner's display name
 	Seconds float64 `json:"seconds"`           // since it took the node
 }

@@ -47,22 +47,21 @@ const NearestGPU = -1
 type OpenReply struct {
 	Inventory map[string]string `json:"inventory,omitempty"` // models and versions, by record.Item name
 
-	Addr            string                 `json:"addr"`            // "ip:port" of the data listener
-	Addrs           []string               `json:"addrs,omitempty"` // set if the node's ranks use several round-robin
-	Machine         string                 `json:"machine"`
-	Kernel          string                 `json:"kernel,omitempty"` // equal for nodes that share a kernel, and thus memory
-	CPUs            int                    `json:"cpus"`
-	CPUQuota        float64                `json:"cpu_quota,omitempty"` // of its cgroups, in CPUs; 0 if there is none
-	Version         string                 `json:"version"`
-	Protocol        int                    `json:"protocol,omitempty"` // 0 for older releases
-	SupportsGPUBurn bool                   `json:"heats,omitempty"`    // it supports the GPU burn command
-	Iface           string                 `json:"iface,omitempty"`
-	LineGBps        *float64               `json:"line_gb_per_s,omitempty"` // line rate of the interface, if the kernel knows it
-	Narrowed        record.LineRate        `json:"narrowed,omitzero"`       // set if its slot carries less
-	Faster          []SpareInterface       `json:"faster,omitempty"`
-	RDMA            RDMA                   `json:"rdma"`
-	Files           []settings.FileSetting `json:"files,omitempty"` // settings from the node's nccl.conf files
-	GPUs            GPUs                   `json:"gpus"`            // if requested
+	Addr     string                 `json:"addr"`            // "ip:port" of the data listener
+	Addrs    []string               `json:"addrs,omitempty"` // set if the node's ranks use several round-robin
+	Machine  string                 `json:"machine"`
+	Kernel   string                 `json:"kernel,omitempty"` // equal for nodes that share a kernel, and thus memory
+	CPUs     int                    `json:"cpus"`
+	CPUQuota float64                `json:"cpu_quota,omitempty"` // of its cgroups, in CPUs; 0 if there is none
+	Version  string                 `json:"version"`
+	Protocol int                    `json:"protocol,omitempty"`
+	Iface    string                 `json:"iface,omitempty"`
+	LineGBps *float64               `json:"line_gb_per_s,omitempty"` // line rate of the interface, if the kernel knows it
+	Narrowed record.LineRate        `json:"narrowed,omitzero"`       // set if its slot carries less
+	Faster   []SpareInterface       `json:"faster,omitempty"`
+	RDMA     RDMA                   `json:"rdma"`
+	Files    []settings.FileSetting `json:"files,omitempty"` // settings from the node's nccl.conf files
+	GPUs     GPUs                   `json:"gpus"`            // if requested
 
 	Bootstrap Bootstrap `json:"bootstrap,omitzero"` // only for the nccl engine
 
@@ -243,14 +242,14 @@ type BatchReply struct {
 	RankP50 []float64 `json:"rank_p50"` // per local rank; 0 for a rank that is in no group
 	// RankMean is the mean time of each local rank, which includes its stalls.
 	RankMean []float64 `json:"rank_mean,omitempty"`
-	// RankMin is the minimum time of each local rank, which other load affects least. Older releases omit it.
+	// RankMin is the minimum time of each local rank, which other load affects least.
 	RankMin []float64 `json:"rank_least,omitempty"`
 	// Ranks is the number of ranks whose times Seconds combines.
 	Ranks int `json:"ranks,omitempty"`
 	// CPUSeconds is the mean time that the slowest local rank spent on one collective before the final wait.
 	CPUSeconds float64 `json:"cpu_seconds,omitempty"`
-	// Waits divides each local rank's time in the collectives of the batch. It is absent in host memory, on NCCL and
-	// from older releases. The entry of a rank that is in no group means nothing.
+	// Waits divides each local rank's time in the collectives of the batch. It is absent in host memory and on NCCL.
+	// The entry of a rank that is in no group means nothing.
 	Waits []waits.Times `json:"waits,omitempty"`
 	// Agreed is true if the ranks of a group agreed on each iteration's start time, and Seconds count from it.
 	Agreed bool `json:"agreed,omitempty"`

@@ -22,7 +22,7 @@ type DevicesBody struct {
 	CopyBytes int     `json:"copy_bytes"` // per GPU copy, if the GPUs have the memory
 	Seconds   float64 `json:"seconds"`    // per device and direction
 
-	OnlyPeers bool `json:"only_peers,omitempty"` // only copies between GPUs; earlier releases ignore it
+	OnlyPeers bool `json:"only_peers,omitempty"` // only copies between GPUs
 }
 
 // DevicesReply holds the results of a node's device tests.
@@ -47,7 +47,7 @@ type DeviceTest struct {
 	Wrong    *int64    `json:"wrong,omitempty"` // bytes; nil if the data was not validated
 	Busy     bool      `json:"busy,omitempty"`  // there are no times, because preemption has spoiled too many rounds
 
-	Devices  []record.Device `json:"devices,omitempty"`   // see record.Result; earlier releases send none
+	Devices  []record.Device `json:"devices,omitempty"`   // see record.Result
 	SlotGbps float64         `json:"slot_gbps,omitempty"` // see record.DeviceSlotGbps
 	Wiring   record.Wiring   `json:"wiring,omitzero"`     // of the port in a loopback
 }
@@ -85,9 +85,9 @@ type GPUBurnReply struct {
 // GPULoad is the state of the compute load on one GPU.
 type GPULoad struct {
 	Device  string  `json:"device"`
-	PCI     string  `json:"pci,omitempty"` // earlier releases send none
-	Kind    string  `json:"kind"`          // equal for GPUs that should perform alike
-	GFLOPS  float64 `json:"gflop_per_s"`   // just now, by the device's clock
+	PCI     string  `json:"pci,omitempty"`
+	Kind    string  `json:"kind"`        // equal for GPUs that should perform alike
+	GFLOPS  float64 `json:"gflop_per_s"` // just now, by the device's clock
 	Threads int     `json:"threads"`
 	Wrong   int     `json:"wrong,omitempty"` // threads that have computed a wrong value since the load began
 }

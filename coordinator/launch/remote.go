@@ -81,8 +81,7 @@ func (r *remote) call(ctx context.Context, method, path string, in []byte, out a
 }
 
 // callWithRetry is call for the first request to a worker. It retries while the connection breaks before a
-// response: busy machines drop connections, and older workers reject a coordinator until gossip has announced it.
-// Requests are idempotent.
+// response: busy machines drop connections. Requests are idempotent.
 func (r *remote) callWithRetry(ctx context.Context, method, path string, in []byte, out any) error {
 	for deadline := time.Now().Add(gossipDelay); ; {
 		err := r.call(ctx, method, path, in, out)

@@ -22,7 +22,7 @@ type NodeState struct {
 	Gauges       []record.Reading       `json:"gauges,omitempty"`        // temperatures and clocks
 	Counters     map[string]uint64      `json:"counters,omitempty"`      // error counters, by device and name
 	Traffic      map[string]PortTraffic `json:"carried,omitempty"`       // by port or interface
-	SensorChecks []SensorCheck          `json:"sensor_checks,omitempty"` // earlier releases send none
+	SensorChecks []SensorCheck          `json:"sensor_checks,omitempty"`
 }
 
 // SensorCheck is what a rule of the checks says about a loaded GPU's throttling, temperature or clock, or a NIC's temperature.
@@ -53,8 +53,7 @@ type PortTraffic struct {
 // maxReadings limits the readings taken from one node.
 const maxReadings = 1024
 
-// States queries the state of all members in parallel. The entry is nil for a node that times out or runs an older
-// release.
+// States queries the state of all members in parallel. The entry is nil for a node that times out.
 func (c *Client) States(ctx context.Context, members []cluster.Member) []*NodeState {
 	out := make([]*NodeState, len(members))
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -20,10 +20,6 @@ func TestSoakJudgesGPUs(t *testing.T) {
 		o.Soak = 5 * time.Minute
 		var began time.Time
 		sim.EditReply = func(c simcluster.Command, node int, reply any) any {
-			if open, ok := reply.(launch.OpenReply); ok {
-				open.SupportsGPUBurn = true
-				return open
-			}
 			if c.Kind != launch.KindGPUBurn {
 				return reply
 			}

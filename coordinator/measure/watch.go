@@ -163,7 +163,7 @@ func (w *watcher) findIdleNodes(ctx context.Context) (idle []idleNode, unknown b
 	var members []cluster.Member
 	var states []*launch.NodeState
 	for i, s := range w.States(ctx, listed) {
-		if s != nil { // otherwise the worker does not answer, or runs an older release
+		if s != nil { // otherwise the worker does not answer
 			members, states = append(members, listed[i]), append(states, s)
 		}
 	}

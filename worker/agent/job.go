@@ -41,7 +41,7 @@ type job struct {
 	accepted    launch.Accepted // the response to the spec
 	since       time.Time
 	heartbeat   time.Duration // interval between EventAlive events
-	command     string        // the busbw subcommand; empty for older releases
+	command     string        // the busbw subcommand
 	yields      bool          // any other job may preempt it
 
 	cmd        *exec.Cmd

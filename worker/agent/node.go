@@ -31,9 +31,6 @@ func (a *agent) handleNode(w http.ResponseWriter, _ *http.Request) {
 	a.mu.Lock()
 	info.Busy = a.activity()
 	a.mu.Unlock()
-	if info.Busy != nil {
-		info.Job = info.Busy.Job
-	}
 	writeJSON(w, info)
 }
 

@@ -132,7 +132,7 @@ func TestLaunch(t *testing.T) {
 		t.Errorf("a large answer came with %d bytes", len(got[2]))
 	}
 	info, err := l.NodeInfo(t.Context(), l.Started[1])
-	if err != nil || info.Job != "run1-0" || info.Host != "local1" {
+	if err != nil || info.Busy == nil || info.Busy.Job != "run1-0" || info.Host != "local1" {
 		t.Errorf("node info %+v, %v", info, err)
 	}
 	if top, err := l.Topology(t.Context(), l.Started[2]); err != nil || top.Node != "local2" ||
@@ -155,8 +155,8 @@ func TestBusy(t *testing.T) {
 	}
 	s.Close()
 	for _, m := range l.Started {
-		if info, err := l.NodeInfo(t.Context(), m); err != nil || info.Job != "" {
-			t.Errorf("after Close, %s still has job %q, %v", m, info.Job, err)
+		if info, err := l.NodeInfo(t.Context(), m); err != nil || info.Busy != nil && info.Busy.Job != "" {
+			t.Errorf("after Close, %s still has a job: %v, %v", m, info.Busy, err)
 		}
 	}
 	mustLaunch(t, l, "third")

@@ -33,7 +33,8 @@ func DeclaredLinks(links []DeclaredLink, from Origin, node string) (out []record
 		}
 	}
 	for _, l := range links {
-		f := record.Finding{ID: findingid.PCIeLink, Node: node, Subject: PCI{Kind: l.Kind, Addr: l.Addr}.Subject(),
+		card := PCI{Kind: l.Kind, Addr: l.Addr}
+		f := record.Finding{ID: findingid.PCIeLink, Node: node, Subject: card.Subject(), Device: card.Device(),
 			Verdict: record.Pass, Got: formatLink(l.Speed, l.Width)}
 		f.Evidence = []record.Evidence{from.evidence("link_speed, link_width", f.Got)}
 		if l.Switch != "" {

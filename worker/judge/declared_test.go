@@ -24,7 +24,7 @@ func TestLinksOfATopologyFile(t *testing.T) {
 		{"a slow switch", of(changed(nic(8, 400), func(l *DeclaredLink) { l.Switch = "s1" })), "fail: s1, 126"},
 	})
 	found := of(nic(32, 400), nic(0, 400))
-	expectPart(t, found, "a", "NIC n2", record.Device{})
+	expectPart(t, found, "a", "NIC n2", record.Device{PCI: "n2"})
 	expectEvidence(t, found, "32 GT/s x16", "? GT/s x16")
 	if !reflect.DeepEqual(found[0].Slot, &record.Slot{GTs: 32, Lanes: 16, PCI: "n2"}) || found[1].Slot != nil {
 		t.Errorf("slots %+v and %+v, want 32 GT/s x16 and none", found[0].Slot, found[1].Slot)

@@ -49,7 +49,7 @@ func (r *runner) open(b launch.OpenBody) (any, error) {
 		return nil, err
 	}
 	reply := launch.OpenReply{Addr: netip.AddrPortFrom(addr, r.listener.Addr().Port()).String(), Machine: cluster.MachineID(),
-		Kernel: cluster.KernelID(""), CPUs: runtime.NumCPU(), Version: r.version, Protocol: cluster.Protocol, SupportsGPUBurn: true}
+		Kernel: cluster.KernelID(""), CPUs: runtime.NumCPU(), Version: r.version, Protocol: cluster.Protocol}
 	if err := r.openInterfaces(&reply, addr); err != nil {
 		return nil, err
 	}

@@ -75,7 +75,7 @@ func TestOpenDescribesTheNode(t *testing.T) {
 	got, err := openOnLoopback(t, r, launch.OpenBody{})
 	must(t, err)
 	expectWhole(t, "the reply", got, launch.OpenReply{Addr: r.listener.Addr().String(), Machine: cluster.MachineID(),
-		Kernel: cluster.KernelID(""), CPUs: runtime.NumCPU(), Version: "1.2", Protocol: cluster.Protocol, SupportsGPUBurn: true,
+		Kernel: cluster.KernelID(""), CPUs: runtime.NumCPU(), Version: "1.2", Protocol: cluster.Protocol,
 		Iface: "lo", LineGBps: new(12.5), Files: r.spec.Files, Libraries: []string{"libcuda.so.570"},
 		Inventory: map[string]string{record.ItemKernel: "6.8"}, RDMA: launch.RDMA{None: got.RDMA.None}})
 	expectPrinted(t, "only once", "true", fails(32))

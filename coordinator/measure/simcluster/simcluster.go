@@ -405,7 +405,7 @@ func (s *session) open(i int) launch.OpenReply {
 	}
 	reply := launch.OpenReply{
 		Addr: fmt.Sprintf("10.0.%d.%d:1", i/250, i%250+1), Machine: fmt.Sprint("m", i), CPUs: 128,
-		RDMA: launch.RDMA{Here: true, Rails: rails}, GPUs: s.openGPUs(i), SupportsGPUBurn: true,
+		RDMA: launch.RDMA{Here: true, Rails: rails}, GPUs: s.openGPUs(i),
 	}
 	if g := s.cluster.GPUs; g != nil && g.NoQueuePairs {
 		reply.RDMA = launch.RDMA{Here: true, None: "no port has RC queue pairs"}
@@ -418,7 +418,7 @@ func (s *session) runBatch(i int, b launch.BatchBody) (launch.BatchReply, time.D
 	for r := range times {
 		times[r] = s.rankTime[i*s.cluster.Ranks+r]
 	}
-	reply := launch.BatchReply{RankP50: times, Seconds: make([]float64, b.Iterations)}
+	reply := launch.BatchReply{RankP50: times, RankMin: times, Seconds: make([]float64, b.Iterations)}
 	if i > 0 {
 		return reply, 0
 	}
