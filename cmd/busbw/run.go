@@ -152,7 +152,7 @@ func (f *runFlags) run(cmd *cobra.Command, args []string) (err error) {
 		return err
 	}
 	if f.format == fmtutil.DetailFormat {
-		live := render.NewLiveWith(out, f.outputOptions())
+		live := render.NewLive(out, f.outputOptions())
 		f.Row = func(r record.Result) { _ = live.Row(r) } // results are stored even if the output is closed
 	}
 	if f.format == fmtutil.NCCLFormat {

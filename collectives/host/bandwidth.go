@@ -21,17 +21,13 @@ type Rate struct {
 // minCopyBytes is the smallest buffer that a thread copies.
 const minCopyBytes = 8 << 20
 
-// UncachedBytes returns the total working set of MemoryBandwidth. It exceeds the caches of one socket, and those of
+// UncachedBytes returns a total working set for CopyBandwidth. It exceeds the caches of one socket, and those of
 // each thread.
 func UncachedBytes(threads int) int64 { return max(512<<20, int64(threads)*2*minCopyBytes) }
 
-// MemoryBandwidth measures the total traffic, read plus written, of threads that copy memory with non-temporal
-// stores for the duration d. It returns the best of several windows, because other load can only lower the rate.
-func MemoryBandwidth(threads int, d time.Duration) (Rate, error) {
-	return CopyBandwidth(threads, UncachedBytes(threads), d)
-}
-
-// CopyBandwidth is MemoryBandwidth with a total working set of at most the given bytes.
+// CopyBandwidth measures the total traffic, read plus written, of threads that copy memory with non-temporal
+// stores for the duration d. Their total working set has at most the given bytes. It returns the best of several
+// windows, because other load can only lower the rate.
 func CopyBandwidth(threads int, bytes int64, d time.Duration) (Rate, error) {
 	have, err := MemoryAvailable()
 	if err != nil {

@@ -33,7 +33,7 @@ func TestMemoryBandwidthOfManyThreads(t *testing.T) {
 	if have, err := MemoryAvailable(); err != nil || have < 8*UncachedBytes(threads) {
 		t.Skipf("too little memory: %d B, %v", have, err)
 	}
-	rate, err := MemoryBandwidth(threads, 5*time.Millisecond)
+	rate, err := CopyBandwidth(threads, UncachedBytes(threads), 5*time.Millisecond)
 	if want := "copy by 40 threads, read plus write, 640 MiB"; err != nil || rate.How != want {
 		t.Errorf("%q, %v; want %q", rate.How, err, want)
 	}

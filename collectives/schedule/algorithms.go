@@ -37,8 +37,7 @@ type algorithm struct {
 	minGroup  int64   // bytes of a block below which its pieces are not rounded up to a group
 	estimate  formula // used by auto and the planner to choose
 	traits    Trait
-	doc       string
-	onRails   *algorithm // replaces the algorithm on a layout with several rails; it has no op, name or doc
+	onRails   *algorithm // replaces the algorithm on a layout with several rails; it has no op or name
 	onOneRail *algorithm // the same for one rail, on nodes with several ranks
 }
 
@@ -85,217 +84,217 @@ var algorithms = sync.OnceValue(newAlgorithms)
 func newAlgorithms() []algorithm {
 	return []algorithm{
 		{
+			// reduce-scatter, then all-gather, around a ring: 2(n-1)/n of S per rank, 2(n-1) hops
 			op: AllReduce, name: "ring", build: ringOf(AllReduce), onRails: ringOnRails(AllReduce),
 			estimate: formula{blocks: blockPerRank, seconds: ringTime},
-			doc:      "reduce-scatter, then all-gather, around a ring: 2(n-1)/n of S per rank, 2(n-1) hops",
 		},
 		{
+			// double binary tree, pipelined: each tree reduces and broadcasts every other piece
 			op: AllReduce, name: "tree", build: treeOf(AllReduce, doubleBinary), depth: treeDepth, onOneRail: treeOnOneRail(AllReduce),
 			onRails:  treeOnRails(railTreeOf(AllReduce, doubleBinary)),
 			estimate: formula{blocks: oneBlock, seconds: treeTime},
-			doc:      "double binary tree, pipelined: each tree reduces and broadcasts every other piece",
 		},
 		{
+			// halving, then doubling, distances: as few bytes as the ring, 2 log n hops
 			op: AllReduce, name: "halving", build: circulantOf(AllReduce),
 			estimate: formula{blocks: blockPerRank, seconds: halvingTime},
 			traits:   IgnoresNodes,
-			doc:      "halving, then doubling, distances: as few bytes as the ring, 2 log n hops",
 		},
 		{
+			// recursive doubling of the whole buffer: log n hops, S bytes each
 			op: AllReduce, name: "doubling", build: buildDoubling,
 			estimate: formula{blocks: oneBlock, seconds: doublingTime},
 			traits:   railLocalIfPow2 | IgnoresNodes,
-			doc:      "recursive doubling of the whole buffer: log n hops, S bytes each",
 		},
 		{
+			// reduce-scatter in the node, all-reduce across nodes, all-gather in the node
 			op: AllReduce, name: "hierarchical", build: hierarchicalOf(AllReduce, ringAcrossNodes),
 			estimate: formula{blocks: blockPerRank, seconds: hierarchicalTime},
 			traits:   railLocal | CrossesOnce,
-			doc:      "reduce-scatter in the node, all-reduce across nodes, all-gather in the node",
 		},
 		{
+			// hierarchical, with halving, then doubling, distances across nodes: log k hops instead of 2(k-1)
 			op: AllReduce, name: "hier-halving", build: hierarchicalOf(AllReduce, halvingAcrossNodes),
 			estimate: formula{blocks: blockPerRank, seconds: hierHalvingTime},
 			traits:   railLocal | CrossesOnce,
-			doc:      "hierarchical, with halving, then doubling, distances across nodes: log k hops instead of 2(k-1)",
 		},
 		{
+			// a ring for each rank of a node, over all ranks, so that every NIC carries an equal part between nodes
 			op: AllReduce, name: "rails", build: buildRails, group: everyRail,
 			estimate: formula{blocks: blockPerRank, seconds: everyRailTime},
 			traits:   railLocalIfEven,
-			doc:      "a ring for each rank of a node, over all ranks, so that every NIC carries an equal part between nodes",
 		},
 		{
+			// every rank sends its input to every other: one hop, (n-1)S bytes
 			op: AllReduce, name: "oneshot", build: buildOneshot,
 			estimate: formula{blocks: oneBlock, seconds: oneshotTime},
 			traits:   uncut | Floods | IgnoresNodes,
-			doc:      "every rank sends its input to every other: one hop, (n-1)S bytes",
 		},
 		{
+			// two-shot: block r is combined at rank r from all, then sent to all
 			op: AllReduce, name: "direct", build: directOf(AllReduce),
 			estimate: formula{blocks: blockPerRank, seconds: directTime},
 			traits:   uncut | Floods | Linear | IgnoresNodes,
-			doc:      "two-shot: block r is combined at rank r from all, then sent to all",
 		},
 		{
+			// pipeline through all ranks in turn
 			op: Broadcast, name: "chain", build: treeOf(Broadcast, chain), depth: chainDepth,
 			onRails:  chainOnRails(railTreeOf(Broadcast, chain)),
 			estimate: formula{blocks: oneBlock, seconds: chainTime},
 			traits:   Linear,
-			doc:      "pipeline through all ranks in turn",
 		},
 		{
+			// two complementary binary trees, pipelined, each for every other piece
 			op: Broadcast, name: "tree", build: treeOf(Broadcast, doubleBinary), depth: treeDepth, onOneRail: treeOnOneRail(Broadcast),
 			onRails:  treeOnRails(railTreeOf(Broadcast, doubleBinary)),
 			estimate: formula{blocks: oneBlock, seconds: treeTime},
-			doc:      "two complementary binary trees, pipelined, each for every other piece",
 		},
 		{
+			// binomial tree: log n hops
 			op: Broadcast, name: "binomial", build: treeOf(Broadcast, binomial),
 			estimate: formula{blocks: oneBlock, seconds: binomialTime},
 			traits:   IgnoresNodes,
-			doc:      "binomial tree: log n hops",
 		},
 		{
+			// two trees of nodes for each rank of a node: every NIC carries its share
 			op: Broadcast, name: "hierarchical", build: buildMultiRailBroadcast, depth: multiRailDepth,
 			estimate: formula{blocks: blockPerLocalRank, seconds: multiRailTime},
 			traits:   railLocal,
-			doc:      "two trees of nodes for each rank of a node: every NIC carries its share",
 		},
 		{
+			// the root sends to every rank
 			op: Broadcast, name: "direct", build: treeOf(Broadcast, star),
 			estimate: formula{blocks: oneBlock, seconds: starTime},
 			traits:   uncut | Linear | IgnoresNodes,
-			doc:      "the root sends to every rank",
 		},
 		{
+			// pipeline through all ranks in turn
 			op: Reduce, name: "chain", build: treeOf(Reduce, chain), depth: chainDepth,
 			onRails:  chainOnRails(reversedOf(railTreeOf(Broadcast, chain))),
 			estimate: formula{blocks: oneBlock, seconds: chainTime},
 			traits:   Linear,
-			doc:      "pipeline through all ranks in turn",
 		},
 		{
+			// two complementary binary trees, pipelined, each for every other piece
 			op: Reduce, name: "tree", build: treeOf(Reduce, doubleBinary), depth: treeDepth, onOneRail: treeOnOneRail(Reduce),
 			onRails:  treeOnRails(reversedOf(railTreeOf(Broadcast, doubleBinary))),
 			estimate: formula{blocks: oneBlock, seconds: treeTime},
-			doc:      "two complementary binary trees, pipelined, each for every other piece",
 		},
 		{
+			// binomial tree: log n hops
 			op: Reduce, name: "binomial", build: treeOf(Reduce, binomial),
 			estimate: formula{blocks: oneBlock, seconds: binomialTime},
 			traits:   IgnoresNodes,
-			doc:      "binomial tree: log n hops",
 		},
 		{
+			// two trees of nodes for each rank of a node: every NIC carries its share
 			op: Reduce, name: "hierarchical", build: reversedOf(buildMultiRailBroadcast), depth: multiRailDepth,
 			estimate: formula{blocks: blockPerLocalRank, seconds: multiRailTime},
 			traits:   railLocal,
-			doc:      "two trees of nodes for each rank of a node: every NIC carries its share",
 		},
 		{
+			// every rank sends to the root
 			op: Reduce, name: "direct", build: treeOf(Reduce, star),
 			estimate: formula{blocks: oneBlock, seconds: starTime},
 			traits:   uncut | Linear | IgnoresNodes,
-			doc:      "every rank sends to the root",
 		},
 		{
+			// every block goes around the ring
 			op: AllGather, name: "ring", build: ringOf(AllGather), onRails: ringOnRails(AllGather),
 			estimate: formula{blocks: blockPerRank, seconds: ringTime},
-			doc:      "every block goes around the ring",
 		},
 		{
+			// doubling distances: (n-1)/n of S per rank, log n hops
 			op: AllGather, name: "halving", build: circulantOf(AllGather),
 			estimate: formula{blocks: blockPerRank, seconds: halvingTime},
 			traits:   IgnoresNodes,
-			doc:      "doubling distances: (n-1)/n of S per rank, log n hops",
 		},
 		{
+			// a ring of nodes on each rail, then an exchange within each node: every NIC carries its share
 			op: AllGather, name: "hierarchical", build: hierarchicalOf(AllGather, ringAcrossNodes),
 			estimate: formula{blocks: blockPerRank, seconds: hierarchicalTime},
 			traits:   railLocal,
-			doc:      "a ring of nodes on each rail, then an exchange within each node: every NIC carries its share",
 		},
 		{
+			// hierarchical, with doubling distances across nodes: log k hops instead of k-1
 			op: AllGather, name: "hier-halving", build: hierarchicalOf(AllGather, halvingAcrossNodes),
 			estimate: formula{blocks: blockPerRank, seconds: hierHalvingTime},
 			traits:   railLocal,
-			doc:      "hierarchical, with doubling distances across nodes: log k hops instead of k-1",
 		},
 		{
+			// every rank sends its block to every other
 			op: AllGather, name: "direct", build: directOf(AllGather),
 			estimate: formula{blocks: blockPerRank, seconds: directTime},
 			traits:   uncut | Linear | IgnoresNodes,
-			doc:      "every rank sends its block to every other",
 		},
 		{
+			// every block goes around the ring and ends at its owner
 			op: ReduceScatter, name: "ring", build: ringOf(ReduceScatter), onRails: ringOnRails(ReduceScatter),
 			estimate: formula{blocks: blockPerRank, seconds: ringTime},
-			doc:      "every block goes around the ring and ends at its owner",
 		},
 		{
+			// halving distances: (n-1)/n of S per rank, log n hops
 			op: ReduceScatter, name: "halving", build: circulantOf(ReduceScatter),
 			estimate: formula{blocks: blockPerRank, seconds: halvingTime},
 			traits:   IgnoresNodes,
-			doc:      "halving distances: (n-1)/n of S per rank, log n hops",
 		},
 		{
+			// reduced within each node, then a ring of nodes on each rail: every NIC carries its share
 			op: ReduceScatter, name: "hierarchical", build: hierarchicalOf(ReduceScatter, ringAcrossNodes),
 			estimate: formula{blocks: blockPerRank, seconds: hierarchicalTime},
 			traits:   railLocal,
-			doc:      "reduced within each node, then a ring of nodes on each rail: every NIC carries its share",
 		},
 		{
+			// hierarchical, with halving distances across nodes: log k hops instead of k-1
 			op: ReduceScatter, name: "hier-halving", build: hierarchicalOf(ReduceScatter, halvingAcrossNodes),
 			estimate: formula{blocks: blockPerRank, seconds: hierHalvingTime},
 			traits:   railLocal,
-			doc:      "hierarchical, with halving distances across nodes: log k hops instead of k-1",
 		},
 		{
+			// every rank sends each block to its owner
 			op: ReduceScatter, name: "direct", build: directOf(ReduceScatter),
 			estimate: formula{blocks: blockPerRank, seconds: directTime},
 			traits:   uncut | Linear | IgnoresNodes,
-			doc:      "every rank sends each block to its owner",
 		},
 		{
+			// pairwise exchange: step k sends to rank+k and receives from rank-k
 			op: AllToAll, name: "direct", build: buildAllToAll,
 			estimate: formula{blocks: blockPerPair, seconds: pairwiseTime},
 			traits:   uncut | Linear,
-			doc:      "pairwise exchange: step k sends to rank+k and receives from rank-k",
 		},
 		{
+			// data for another node is relayed by the local rank on the receiver's rail: no rail is crossed
 			op: AllToAll, name: "hierarchical", build: buildRelay,
 			estimate: formula{blocks: blockPerPair, seconds: relayTime},
 			traits:   railLocal,
-			doc:      "data for another node is relayed by the local rank on the receiver's rail: no rail is crossed",
 		},
 		{
+			// every rank sends to the root
 			op: Gather, name: "direct", build: subtreeOf(Gather, false),
 			estimate: formula{blocks: blockPerRank, seconds: starTime},
 			traits:   uncut | Linear,
-			doc:      "every rank sends to the root",
 		},
 		{
+			// binomial tree: a rank forwards its subtree's blocks
 			op: Gather, name: "binomial", build: subtreeOf(Gather, true),
 			estimate: formula{blocks: blockPerRank, seconds: subtreeTime},
-			doc:      "binomial tree: a rank forwards its subtree's blocks",
 		},
 		{
+			// the root sends to every rank
 			op: Scatter, name: "direct", build: subtreeOf(Scatter, false),
 			estimate: formula{blocks: blockPerRank, seconds: starTime},
 			traits:   uncut | Linear,
-			doc:      "the root sends to every rank",
 		},
 		{
+			// binomial tree: a rank forwards its subtree's blocks
 			op: Scatter, name: "binomial", build: subtreeOf(Scatter, true),
 			estimate: formula{blocks: blockPerRank, seconds: subtreeTime},
-			doc:      "binomial tree: a rank forwards its subtree's blocks",
 		},
 		{
+			// rank r sends to rank r+1
 			op: SendRecv, name: "direct", build: buildSendRecv,
 			estimate: formula{blocks: blockPerRank, seconds: sendRecvTime},
 			traits:   uncut | Linear,
-			doc:      "rank r sends to rank r+1",
 		},
 	}
 }
@@ -329,15 +328,6 @@ func Aliases(op Op) []string {
 		}
 	}
 	return names
-}
-
-// Describe returns a one-line description of an algorithm, or "" if the operation does not have it.
-func Describe(op Op, name string) string {
-	a, err := findAlgorithm(op, name)
-	if err != nil {
-		return ""
-	}
-	return a.doc
 }
 
 // Resolve returns the canonical name for an algorithm's name or alias. The error lists the operation's algorithms.
@@ -468,13 +458,8 @@ func TakesRails(op Op, name string) bool {
 	return a.onRails != nil
 }
 
-// IsRailLocal reports whether an algorithm, on nodes of perNode ranks each, sends across nodes only between ranks
-// of the same local index. Such an algorithm works even if the rails are not connected to each other.
-func IsRailLocal(op Op, name string, nodes, perNode int) bool {
-	return Layout{Nodes: nodes, PerNode: perNode}.IsRailLocal(op, name)
-}
-
-// IsRailLocal is the function IsRailLocal, for the form that an algorithm has on the layout's rails.
+// IsRailLocal reports whether an algorithm, in the form that it has on the layout's rails, sends across nodes only between
+// ranks of the same local index. Such an algorithm works even if the rails are not connected to each other.
 func (l Layout) IsRailLocal(op Op, name string) bool {
 	a, err := findAlgorithm(op, name)
 	if err != nil {

@@ -95,12 +95,9 @@ func TestAutoNamesAnAlgorithm(t *testing.T) {
 	}
 }
 
-// Names are unique, documented and fit an output column.
-func TestAlgorithmNamesAndDescriptions(t *testing.T) {
+// Names are unique and fit an output column.
+func TestAlgorithmNames(t *testing.T) {
 	scheduletest.Each(func(op Op, name string) {
-		if doc := Describe(op, name); doc == "" || strings.ContainsAny(doc, "\n.") {
-			t.Errorf("%s %s: description %q", op, name, doc)
-		}
 		if len(name) > 12 || name != strings.ToLower(name) {
 			t.Errorf("%s: name %q", op, name)
 		}
@@ -111,9 +108,6 @@ func TestAlgorithmNamesAndDescriptions(t *testing.T) {
 		if len(names) == 0 || len(slices.Compact(names)) != len(Algorithms(op)) {
 			t.Errorf("%s: algorithms %v", op, names)
 		}
-	}
-	if Describe(Broadcast, "ring") != Describe(Broadcast, "chain") {
-		t.Error("the alias has another description")
 	}
 }
 

@@ -123,10 +123,11 @@ func TestRailLocalMatchesSteps(t *testing.T) {
 						crossed = crossed || p.Nodes[peer] != p.Nodes[r] && peer%g != r%g
 					}
 				}
+				isLocal := Layout{Nodes: nodes, PerNode: g}.IsRailLocal(op, name)
 				mayNotKnow := g == 4 && !crossed // a binomial tree from rank 0 happens to stay on its rails
-				if IsRailLocal(op, name, nodes, g) == crossed && !mayNotKnow {
+				if isLocal == crossed && !mayNotKnow {
 					t.Errorf("%s %s on %d nodes of %d: crosses rails %t, straight %t",
-						op, name, nodes, g, crossed, IsRailLocal(op, name, nodes, g))
+						op, name, nodes, g, crossed, isLocal)
 				}
 			}
 		}

@@ -8,8 +8,8 @@ import (
 func TestEveryAlgorithmsRow(t *testing.T) {
 	p := Params{Ranks: 8, Nodes: []int{0, 0, 0, 0, 1, 1, 1, 1}, Pieces: 4}
 	for _, a := range algorithms() {
-		if a.doc == "" || a.estimate.blocks == nil || a.estimate.seconds == nil {
-			t.Errorf("%s %s lacks its description or its formula", a.op, a.name)
+		if a.estimate.blocks == nil || a.estimate.seconds == nil {
+			t.Errorf("%s %s lacks its formula", a.op, a.name)
 		}
 		s, err := New(a.op, a.name, p)
 		if err != nil {
@@ -23,7 +23,7 @@ func TestEveryAlgorithmsRow(t *testing.T) {
 				}
 			}
 		}
-		if IsRailLocal(a.op, a.name, 2, 4) && !straight {
+		if (Layout{Nodes: 2, PerNode: 4}).IsRailLocal(a.op, a.name) && !straight {
 			t.Errorf("%s %s crosses rails", a.op, a.name)
 		}
 		if chunks := int(s.Shape().Chunks()); a.traits&CrossesOnce != 0 && crossing != chunks {

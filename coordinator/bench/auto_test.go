@@ -26,7 +26,7 @@ func TestAutoUsesEveryNIC(t *testing.T) {
 		schedule.Broadcast, schedule.Reduce, schedule.AllToAll} {
 		for _, bytes := range []int64{64 << 20, 1 << 30, 16 << 30} {
 			c := chooseByModel(l, op, 1, bytes, 512<<10, schedule.Algorithms(op), "")
-			if !schedule.IsRailLocal(op, c.algorithm, l.Nodes, l.PerNode) || c.runnerUp == nil {
+			if !(schedule.Layout{Nodes: l.Nodes, PerNode: l.PerNode}).IsRailLocal(op, c.algorithm) || c.runnerUp == nil {
 				t.Errorf("%s of %d B: %s, then %+v", op, bytes, c.algorithm, c.runnerUp)
 			}
 		}

@@ -48,13 +48,8 @@ func liveColumns() []liveColumn {
 	}
 }
 
-// NewLive returns a Live that prints to w. perIteration adds the minimum, maximum and outliers of the iterations.
-func NewLive(w io.Writer, perIteration bool) *Live {
-	return NewLiveWith(w, NCCLTestsOptions{PerIteration: perIteration})
-}
-
-// NewLiveWith is like NewLive, with all the options of nccl-tests.
-func NewLiveWith(w io.Writer, o NCCLTestsOptions) *Live {
+// NewLive returns a Live that prints to w. PerIteration adds the minimum, maximum and outliers of the iterations.
+func NewLive(w io.Writer, o NCCLTestsOptions) *Live {
 	l := &Live{w: w, skip: o.Skip, term: terminal.For(w), columns: liveColumns(), printed: map[string]bool{}}
 	if !o.PerIteration {
 		l.columns = slices.DeleteFunc(l.columns,

@@ -52,7 +52,7 @@ func TestGolden(t *testing.T) {
 		}
 		for file, each := range map[string]bool{"live": false, "live-I": true} {
 			var b bytes.Buffer
-			live := NewLive(&b, each)
+			live := NewLive(&b, NCCLTestsOptions{PerIteration: each})
 			for _, r := range set.results {
 				if err := live.Row(r); err != nil {
 					t.Fatal(err)
@@ -153,7 +153,7 @@ func TestControlCharacters(t *testing.T) {
 	failed := r
 	failed.Bytes, failed.Error = 16, "boom\x1b[2J\n# Avg bus bandwidth    : 99"
 	var live bytes.Buffer
-	if err := NewLive(&live, true).Row(failed); err != nil {
+	if err := NewLive(&live, NCCLTestsOptions{PerIteration: true}).Row(failed); err != nil {
 		t.Fatal(err)
 	}
 	for what, text := range map[string]string{

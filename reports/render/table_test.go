@@ -68,7 +68,7 @@ func TestNothingWraps(t *testing.T) {
 			all = append(all, res)
 		}
 		var live bytes.Buffer
-		rows := NewLive(&live, n%2 == 0)
+		rows := NewLive(&live, NCCLTestsOptions{PerIteration: n%2 == 0})
 		for _, res := range all {
 			if err := rows.Row(res); err != nil {
 				t.Fatal(err)

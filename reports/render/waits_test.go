@@ -46,7 +46,7 @@ func TestDriverBoundRemark(t *testing.T) {
 			Slowest: record.RankWaits{Driver: 2 * c.slowest, NIC: 1 - c.slowest, Stream: 1 - c.slowest},
 		}
 		var live bytes.Buffer
-		if err := NewLive(&live, false).Row(r); err != nil {
+		if err := NewLive(&live, NCCLTestsOptions{}).Row(r); err != nil {
 			t.Fatal(err)
 		}
 		for _, text := range [][]byte{live.Bytes(), render(t, fmtutil.TableFormat, []record.Result{r})} {
