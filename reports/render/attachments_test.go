@@ -180,7 +180,7 @@ func TestConclusionOfAcceptance(t *testing.T) {
 
 func TestWriteFindings(t *testing.T) {
 	out := map[string]string{}
-	for _, format := range FindingFormats() {
+	for _, format := range findingFormats().Names() {
 		var b bytes.Buffer
 		if err := WriteFindings(&b, format, recordtest.Findings); err != nil {
 			t.Fatal(format, err)

@@ -22,10 +22,7 @@ func findingFormats() fmtutil.FormatList[[]record.Finding] {
 	}
 }
 
-// FindingFormats returns the formats that WriteFindings accepts.
-func FindingFormats() []string { return findingFormats().Names() }
-
-// WriteFindings writes findings in one of the FindingFormats.
+// WriteFindings writes findings in one of the findingFormats.
 func WriteFindings(w io.Writer, format string, fs []record.Finding) error {
 	return findingFormats().Write(w, format, fs)
 }

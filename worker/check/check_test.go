@@ -114,7 +114,7 @@ func TestThisMachine(t *testing.T) {
 			t.Errorf("failed without evidence or remedy: %+v", f)
 		}
 	}
-	for _, format := range render.FindingFormats() {
+	for _, format := range []string{"table", "json", "junit"} {
 		var b bytes.Buffer
 		if err := render.WriteFindings(&b, format, found); err != nil || b.Len() == 0 {
 			t.Errorf("%s: %d bytes, %v", format, b.Len(), err)
