@@ -111,7 +111,9 @@ func (f *caseFlags) applyAs(fl *pflag.FlagSet) error {
 
 // checkAsSizes refuses a -b or -e that lies beyond the default of the other, as nccl-tests does.
 func (f *caseFlags) checkAsSizes(fl *pflag.FlagSet) error {
-	if !f.as.isSet() || f.sizes != nil || f.minBytes <= f.maxBytes || fl.Changed("minbytes") && fl.Changed("maxbytes") {
+	hasEmptyRange := f.sizes == nil && f.minBytes > f.maxBytes
+	givesBothEnds := fl.Changed("minbytes") && fl.Changed("maxbytes")
+	if !f.as.isSet() || !hasEmptyRange || givesBothEnds {
 		return nil
 	}
 	return usageError{fmt.Errorf("-b %s is more than -e %s, which %s refuses too: give both, or --sizes", &f.minBytes, &f.maxBytes, f.as.name)}

@@ -99,8 +99,10 @@ func (f *reportFlags) showResults(out, errs io.Writer, args []string, set *input
 	if isTerminal {
 		writeChanges(out, v.Changes)
 	}
+	hasOnlyOneView := len(views) == 1 && len(set.Stored) <= 1 && rest == nil
+	viewHasConcluded := hasOnlyOneView && v.Limits.Name == "" && endsAlike(views[0], c)
 	switch {
-	case len(views) == 1 && len(set.Stored) <= 1 && rest == nil && v.Limits.Name == "" && endsAlike(views[0], c):
+	case viewHasConcluded:
 	case len(accepted) > 1 && isTerminal:
 		err = writeEachConclusion(out, conclusion.OfEach(accepted), c)
 	case len(views) > 0:

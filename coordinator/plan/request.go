@@ -102,11 +102,7 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return r, err
 	}
-	clusters := []*Cluster{q.Cluster}
-	if q.WhatIf != nil {
-		clusters = append(clusters, q.WhatIf)
-	}
-	for _, c := range clusters {
+	for _, c := range q.clusters() {
 		d, err := q.newDesign(engine, r.sample, c, cmp.Or(r.Designs...))
 		if err != nil {
 			return &Report{}, err
@@ -115,33 +111,14 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 			return &Report{}, fmt.Errorf("%w: %w", ErrRequest, err)
 		}
 		d.layOut(q.Split, q.nodeCounts(d))
-		if q.Step != nil && q.Step.Overlap > 0 && q.Step.Buckets == 1 {
-			r.warn(d, "one bucket cannot overlap the computation that produces it: give the number of buckets with --buckets")
-		}
-		if onLoopback(r.sample.results) {
-			r.warn(d, loopbackWarning)
-		}
-		if isRefitted := d.links != nil && (d.like == nil || d.like.original == nil); isRefitted {
-			r.warn(d, d.Name+" is assumed to have the measured nodes and NICs, so only its switches are compared; "+
-				"to compare nodes, use --engine nccl, and describe the rates of both designs or add --profile")
-		}
 		r.Designs = append(r.Designs, d)
-		if c != nil {
-			for _, text := range c.doubtfulRates() {
-				r.Warnings = append(r.Warnings, d.Name+": "+text)
-			}
-		}
 	}
-	var title string
-	if title, r.Alternatives = q.alternatives(r.sample, engine); title != "" {
-		r.warn(r.Designs[0], "the measurements differ in hardware, settings or placement; this plan extends only "+title)
+	var extended string
+	extended, r.Alternatives = q.alternatives(r.sample, engine)
+	for i, c := range q.clusters() {
+		r.warnOfDesign(r.Designs[i], c)
 	}
-	if onlySHARP != "" {
-		r.warn(r.Designs[0], onlySHARP)
-		if q.WhatIf != nil && !q.WhatIf.SHARP.Yes {
-			r.warn(r.Designs[1], "design B is predicted without SHARP; if it would have SHARP too, describe it with sharp: true")
-		}
-	}
+	r.warnOfMeasurements(extended, onlySHARP, q.WhatIf)
 	if len(r.Designs) == 2 && r.Designs[0].Name == r.Designs[1].Name {
 		r.Designs[1].Name += " (what if)"
 	}
@@ -150,6 +127,48 @@ func (q *Request) Run(ctx context.Context) (*Report, error) {
 		r.sample.setMeasured(s, engine)
 	}
 	return r, err
+}
+
+// clusters returns the description of each design. The first is nil if only measurements describe it.
+func (q *Request) clusters() []*Cluster {
+	if q.WhatIf == nil {
+		return []*Cluster{q.Cluster}
+	}
+	return []*Cluster{q.Cluster, q.WhatIf}
+}
+
+// warnOfDesign adds the doubts about a design and its description c, which may be nil.
+func (r *Report) warnOfDesign(d *Design, c *Cluster) {
+	if r.Step != nil && r.Step.Overlap > 0 && r.Step.Buckets == 1 {
+		r.warn(d, "one bucket cannot overlap the computation that produces it: give the number of buckets with --buckets")
+	}
+	if onLoopback(r.sample.results) {
+		r.warn(d, loopbackWarning)
+	}
+	if isRefitted := d.links != nil && (d.like == nil || d.like.original == nil); isRefitted {
+		r.warn(d, d.Name+" is assumed to have the measured nodes and NICs, so only its switches are compared; "+
+			"to compare nodes, use --engine nccl, and describe the rates of both designs or add --profile")
+	}
+	if c != nil {
+		for _, text := range c.doubtfulRates() {
+			r.Warnings = append(r.Warnings, d.Name+": "+text)
+		}
+	}
+}
+
+// warnOfMeasurements adds the doubts about the fitted measurements. extended names those that it has chosen, and onlySHARP is the
+// warning of checkLike. Either may be "", and whatIf may be nil.
+func (r *Report) warnOfMeasurements(extended, onlySHARP string, whatIf *Cluster) {
+	if extended != "" {
+		r.warn(r.Designs[0], "the measurements differ in hardware, settings or placement; this plan extends only "+extended)
+	}
+	if onlySHARP == "" {
+		return
+	}
+	r.warn(r.Designs[0], onlySHARP)
+	if whatIf != nil && !whatIf.SHARP.Yes {
+		r.warn(r.Designs[1], "design B is predicted without SHARP; if it would have SHARP too, describe it with sharp: true")
+	}
 }
 
 // engine returns the engine whose collectives are predicted.

@@ -10,6 +10,17 @@ import (
 	"busbw/reports/stats"
 )
 
+// The profile auto requires of every node what the typical node has. This file lowers that where nodes may differ by design, but
+// never to the level of a node that has lost a GPU, which would then pass. For example, of nodes with the same CPU:
+//
+//	GPUs of each node              RDMA   required   why
+//	2, 1 and 2 A40                 no     1          cards without a fabric are bought one by one
+//	2, 1 and 2 A40                 yes    2          the nodes of a fabric are built alike
+//	2 and 1 A40                    yes    1          two small servers are no fabric
+//	3 and 2 A40                    yes    3          but two larger ones are
+//	2, 1 and 2 A100-SXM4           no     2          a board has a fixed number
+//	4 A40, and 3 RTX 4080          yes    3          no type is that of most nodes, so the smallest counts
+
 // buildsOf returns the build of each topology. Only the checks, which may be nil, know the CPUs.
 func buildsOf(nodes []record.Topology, checked []record.NodeFacts) []hardware.Build {
 	byNode := map[string]record.NodeFacts{}

@@ -95,12 +95,15 @@ func tableName(g *parse.Input, i int) string {
 func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTable, error) {
 	own := *f // its limits are filled in
 	stored := storedPairRecords(records)
-	l, notes := own.limitsOf(stored.results)
+	lineGBps, notes := own.adoptStored(stored.results)
+	kind := pairs.KindOf(stored.results)
+	l := own.Limits(own.Profile, kind.Link, kind.Memory)
 	if l.GBps == 0 && l.BothGBps == 0 {
-		ratio, line := l.Oversubscription, l.LineGBps
+		ratio := l.Oversubscription
 		l = t.Limit
-		l.Oversubscription, l.LineGBps = ratio, line
+		l.Oversubscription = ratio
 	}
+	l.LineGBps = lineGBps
 	if f.mainTest != nil {
 		f.mainTest.inform(&l)
 	}

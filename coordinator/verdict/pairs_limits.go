@@ -9,9 +9,9 @@ import (
 	"busbw/reports/record"
 )
 
-// limitsOf returns the limits for the pair tests among existing results: those of the flags, and otherwise those that
-// were stored with the latest test. A profile replaces them all. The notes say which were taken from there.
-func (f *PairJudge) limitsOf(results []record.Result) (l pairs.Limits, notes []string) {
+// adoptStored takes the size, the rounds and the hardware of the pair tests among existing results. Unless f has a profile, it also
+// takes the limits of the latest test that no flag has set, and returns their line rate. The notes say which those are.
+func (f *PairJudge) adoptStored(results []record.Result) (lineGBps float64, notes []string) {
 	var latest *record.Result
 	f.Bytes = 0 // the size that was measured selects the limit
 	for i := range results {
@@ -22,7 +22,6 @@ func (f *PairJudge) limitsOf(results []record.Result) (l pairs.Limits, notes []s
 			}
 		}
 	}
-	var lineGBps float64
 	for i := range results {
 		if r := &results[i]; r.PairLimits != nil && latest != nil && r.Run == latest.Run {
 			f.Rounds = r.PairLimits.Rounds
@@ -32,10 +31,7 @@ func (f *PairJudge) limitsOf(results []record.Result) (l pairs.Limits, notes []s
 		}
 	}
 	f.Profile = f.Profile.For(profile.FoundInResults(results))
-	kind := pairs.KindOf(results)
-	l = f.Limits(f.Profile, kind.Link, kind.Memory)
-	l.LineGBps = lineGBps
-	return l, notes
+	return lineGBps, notes
 }
 
 // restoreLimits sets the limits that no flag has set.

@@ -109,17 +109,23 @@ func (j *job) graph() graph {
 		gbps = min(gbps, graphNICShare*j.network())
 		speed = min(speed, graphNICShare*j.NICGBps)
 	} else if j.GPU == Ampere {
-		speed = 40
+		speed = ampereLocalChannelGBps
 	}
 	channels := min(max(1, math.Round(gbps/speed)), maxGraphChannels)
-	if each := gbps / channels; each >= 50 || each >= 25 && (channels <= 4 || j.GPU == Ampere) {
+	splitGBps := float64(splitChannelGBps)
+	if channels > fewChannels && j.GPU != Ampere {
+		splitGBps = splitManyChannelsGBps
+	}
+	if gbps/channels >= splitGBps {
 		channels = min(2*channels, maxGraphChannels)
 	}
 	return graph{channels, gbps}
 }
 
 // llLimit returns the most that protocol LL moves. Between nodes, it is the limit for Intel CPUs.
-func (j *job) llLimit() float64 { return byDomains{j.GPU.limits().ll, 39, 20.4}.at(j.domains) }
+func (j *job) llLimit() float64 {
+	return byDomains{j.GPU.limits().ll, llTwoDomainsGBps, llManyDomainsGBps}.at(j.domains)
+}
 
 // ringSteps returns the number of hops that a block makes.
 func (j *job) ringSteps(op schedule.Op) float64 {
@@ -141,7 +147,7 @@ func (j *job) ringRates(op schedule.Op, g graph) [3]float64 {
 	volume := j.ringVolume(op)
 	return [3]float64{
 		LL:     min(g.gbps/2, j.llLimit()) / volume,
-		LL128:  min(g.gbps*0.92, g.channels*j.GPU.limits().ringLL128) / volume,
+		LL128:  min(g.gbps*ringLL128Share, g.channels*j.GPU.limits().ringLL128) / volume,
 		Simple: g.gbps / volume,
 	}
 }
@@ -152,17 +158,17 @@ func (j *job) treeRates(g graph) [3]float64 {
 	if j.domains == 2 && j.local > 1 { // the network carries the data once, not twice
 		gbps = min(2*gbps, graphNVLinkShare*j.nvlink/j.nvlinkHops())
 	}
-	gbps = min(gbps*0.92, g.channels*limits.tree.at(j.domains))
-	payload := 120.0 / 128
+	gbps = min(gbps*treeGraphShare, g.channels*limits.tree.at(j.domains))
+	payload := ll128Payload
 	if j.domains == 1 {
-		payload = 7.0 / 9
+		payload = ll128LocalTreeShare
 	}
 	share := 0.5 // the data goes up and down
 	if j.domains > 1 && (j.GPU == Hopper || j.GPU == Blackwell) {
 		share *= plainTreeShare
 	}
 	return [3]float64{
-		LL:     min(gbps/3.8, j.llLimit()) * share,
+		LL:     min(gbps/treeLLDivisor, j.llLimit()) * share,
 		LL128:  min(gbps*payload, g.channels*limits.treeLL128.at(j.domains)) * share,
 		Simple: gbps * share,
 	}
@@ -176,10 +182,13 @@ func (j *job) heads() float64 {
 	return min(j.local, maxNVLSHeads)
 }
 
-// nvlsRate returns 0 without NVSwitch, which nodes of up to four GPUs are assumed to lack.
+// maxGPUsWithoutNVSwitch is an assumption: boards of four GPUs link them directly.
+const maxGPUsWithoutNVSwitch = 4
+
+// nvlsRate returns 0 without NVSwitch.
 func (j *job) nvlsRate(op schedule.Op, a Algorithm) float64 {
 	limits, heads := j.GPU.limits(), j.heads()
-	if j.NoNVLS || j.Domain <= 4 || j.local <= 2 || heads < 2 {
+	if j.NoNVLS || j.Domain <= maxGPUsWithoutNVSwitch || j.local <= 2 || heads < 2 {
 		return 0
 	}
 	each := min(limits.channel, graphNVLinkShare*j.nvlink/(heads+1)) * limits.nvls * (heads - 1) / heads
@@ -215,7 +224,7 @@ type hops struct {
 // ncclHops returns the times that NCCL assumes.
 func (j *job) ncclHops(c Choice) hops {
 	l := c.latencies()
-	h := hops{base: l.base, local: l.nvlink, network: l.network, post: 1, levels: math.Floor(math.Log2(j.domains))}
+	h := hops{base: l.base, local: l.nvlink, network: l.network, post: postLatency, levels: math.Floor(math.Log2(j.domains))}
 	if j.GPU == PCIe {
 		h.local = l.pcie
 	}
@@ -223,7 +232,7 @@ func (j *job) ncclHops(c Choice) hops {
 		h.network = Choice{Tree, c.Protocol}.latencies().network
 	}
 	if c.Protocol == Simple {
-		h.post = 3
+		h.post = simplePostLatency
 	}
 	return h
 }
@@ -241,7 +250,7 @@ func (j *job) latency(op schedule.Op, c Choice, h hops) float64 {
 	case NVLS:
 		return h.base + h.local + min(1, j.domains-1)*h.network + min(1, j.leaves-1)*h.leaf
 	case PAT:
-		return h.base + tree/3.5 + j.ranks*patRankLatency
+		return h.base + tree/patTreeDivisor + j.ranks*patRankLatency
 	}
 	if j.domains > 1 {
 		h.local = max(h.local, h.post)

@@ -104,6 +104,28 @@ const (
 	peerGBps         = 2 * peerChannelGBps
 )
 
+// The channels of the graph search, in GB/s each.
+const (
+	ampereLocalChannelGBps = 40 // the fastest that it tries within a node
+	splitChannelGBps       = 25 // from this rate, a channel is split in two
+	splitManyChannelsGBps  = 50 // the same for more than fewChannels, except on Ampere
+	fewChannels            = 4
+)
+
+// What the protocols and algorithms make of a graph.
+const (
+	llTwoDomainsGBps    = 39   // the most that LL moves between two domains
+	llManyDomainsGBps   = 20.4 // and between more
+	ringLL128Share      = 0.92 // of the graph's bandwidth
+	treeGraphShare      = 0.92
+	treeLLDivisor       = 3.8         // of a tree's bandwidth
+	ll128Payload        = 120.0 / 128 // the other 8 bytes of a line are its flag
+	ll128LocalTreeShare = 7.0 / 9     // replaces ll128Payload within one domain
+	patTreeDivisor      = 3.5         // of a tree's latency
+	postLatency         = 1           // µs for a CPU to post to a NIC
+	simplePostLatency   = 3           // the same with protocol Simple
+)
+
 // treeShare returns the share of its bandwidth that NCCL expects a tree to reach at a size.
 func treeShare(p Protocol, log2Bytes int) float64 {
 	const first, count = 6, 23 // 64 B to 256 MiB
