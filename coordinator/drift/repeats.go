@@ -10,7 +10,7 @@ import (
 )
 
 // The pairs of a round can slow each other, as when their ECMP routes collide. So a transfer that lags counts against its ports only
-// if a repeat alone confirms it. A round without repeats, as all before release 0.14, counts as it is.
+// if a repeat alone confirms it. A round without repeats counts as it is.
 
 // maxRepeats is the most transfers of a round that are repeated alone (our choice). It allows for two bad cables, and at most
 // triples the two pair tests of a round.

@@ -130,7 +130,7 @@ type TestKind struct {
 	Link     string
 	Memory   string
 	Engine   string
-	// OneRankPerPort means that ranks share ports, and one used each at a time. Before 0.9 they divided its bandwidth.
+	// OneRankPerPort means that ranks share ports, and one used each at a time.
 	OneRankPerPort bool
 }
 

@@ -142,7 +142,7 @@ func judgeDomains(g *measurement) (v record.Verdict, got string) {
 	return record.Unknown, ""
 }
 
-// judgeChannels is judgeDomains for a result without the communicator's line, such as one of release 0.8.
+// judgeChannels is judgeDomains for a result without the communicator's line.
 func judgeChannels(path ncclpath.Path, domain string) record.Verdict {
 	switch {
 	case domain == "":

@@ -266,8 +266,8 @@ func hostPath(t *record.Topology, x record.NIC, data []record.NIC) (gbps float64
 	return gbps, sharers
 }
 
-// ownLinkGbps returns what a NIC's own link carries as it has trained, or 0 if that is unknown. Of a virtual machine, and from
-// earlier releases, no more is known.
+// ownLinkGbps returns what a NIC's own link carries as it has trained, or 0 if that is unknown. Of a virtual machine,
+// no more is known.
 func ownLinkGbps(x record.NIC) float64 {
 	if x.PCIeGen == nil || x.PCIeWidth == nil {
 		return 0

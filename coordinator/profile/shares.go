@@ -160,7 +160,7 @@ func (p *Profile) Warnings() []string {
 		"these do not follow the ports, unless you delete at_least", p.Name, len(p.overridden), p.overridden[0]))}
 }
 
-// HasFixedLimits reports whether the profile has limits, of which none follows the network, as in files of release 0.4.
+// HasFixedLimits reports whether the profile has limits, of which none follows the network.
 func (p *Profile) HasFixedLimits() bool {
 	return len(p.Limits) > 0 && !slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.followsNetwork() })
 }

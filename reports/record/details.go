@@ -212,7 +212,6 @@ type Failure struct {
 }
 
 // ExplainedNodes returns the nodes whose failures come with their remedy. Other diagnoses of them are about symptoms.
-// Reports of release 0.3 have no such failure.
 func (d *Details) ExplainedNodes() map[string]bool {
 	nodes := map[string]bool{}
 	for i := range d.Failures {

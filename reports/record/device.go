@@ -51,7 +51,7 @@ func (d Device) Card() string {
 	return card
 }
 
-// Keys of Result.Config in a GPUToGPU result. Results of earlier releases have none.
+// Keys of Result.Config in a GPUToGPU result.
 const (
 	SourceGPU      = "source gpu"
 	DestinationGPU = "destination gpu"

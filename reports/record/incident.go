@@ -39,7 +39,7 @@ const (
 
 // NewIncident returns the record of an incident. The caller adds Run, Launch, Verb and Source.
 func NewIncident(kind IncidentKind, at time.Time, why string, nodes ...string) Result {
-	// Earlier releases refuse a record without ranks.
+	// Result.Check refuses a record without ranks.
 	return Result{Time: at.UTC(), Op: IncidentOp, Ranks: 1, Incident: &Incident{Kind: kind, Nodes: nodes}, Error: why}
 }
 

@@ -242,7 +242,7 @@ type PairTime struct {
 }
 
 // RankTimes returns the seconds per message by which each rank of a pair test is judged: the mean, because a median hides
-// stalls. Latency tests, workers on one machine and releases before 0.10 have only medians.
+// stalls. Some tests have only medians, such as those of latency, and of workers on one machine.
 func (r *Result) RankTimes() []float64 {
 	if len(r.RankMean) == len(r.RankP50) {
 		return r.RankMean

@@ -25,7 +25,7 @@ type Topology struct {
 	Use    []Affinity       `json:"use,omitempty"`   // one for each GPU
 	Shared []SharedPCIePort `json:"shared,omitempty"`
 	Odd    []string         `json:"odd,omitempty"` // anomalies within the node
-	// Inventory holds models and versions, by item name. Older releases report none.
+	// Inventory holds models and versions, by item name. Only a live node reports it.
 	Inventory map[string]string `json:"inventory,omitempty"`
 	// DataInterface carries the data of the command's jobs over TCP. Only a worker reports it.
 	DataInterface string `json:"data_interface,omitempty"`
@@ -89,7 +89,7 @@ type NIC struct {
 	PathGbps float64 `json:"pcie_path_gbps,omitempty"`
 	// TrainedDown means that the links on that way are built for more.
 	TrainedDown bool `json:"pcie_trained_down,omitempty"`
-	// HostGbps is the data for which the PCIe links to the CPU are built. It is absent in a virtual machine, and before release 0.13.
+	// HostGbps is the data for which the PCIe links to the CPU are built. It is absent in a virtual machine.
 	HostGbps float64 `json:"pcie_host_gbps,omitempty"`
 	// DataDirect is the PCI address of its data-direct function, if it has one and that is known.
 	DataDirect string `json:"data_direct,omitempty"`

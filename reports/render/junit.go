@@ -147,7 +147,7 @@ func junitCaseOf(m *record.Measurement) junitCase {
 		place = "in place"
 	}
 	if m.HasSize() {
-		size = textfmt.Size(m.RequestedBytes()) // as in earlier releases, since it names the test case
+		size = textfmt.Size(m.RequestedBytes()) // not the rounded size: CI systems track a test case by its name
 	}
 	many := func(n int, what string) string {
 		if n == 0 {

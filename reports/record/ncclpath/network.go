@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Network is the name of one of NCCL's networks, or of a plugin. Links, and results of release 0.8, have only its first word.
+// Network is the name of one of NCCL's networks, or of a plugin. Links have only its first word.
 type Network string
 
 // NCCL's own networks.
