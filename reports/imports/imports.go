@@ -51,6 +51,7 @@ type Text struct {
 
 	// Workload is nil unless the text is the log of a job, with calls of NCCL. The caller may take them out.
 	Workload *workload.Tally
+	Callers  nccllog.Processes // of Workload
 
 	path      ncclpath.Path  // of NCCL, in the whole text
 	parts     []nccllog.Part // what its jobs show about their hosts
@@ -200,7 +201,7 @@ func (t *Text) addCalls(sink *parser.Sink, calls *nccllog.Calls) {
 		sink.Warn(0, "%s", doubt)
 	}
 	if tally := calls.Tally; !tally.IsEmpty() { // a copy, so that the rest of calls is freed
-		t.Workload = &tally
+		t.Workload, t.Callers = &tally, calls.Processes
 	}
 }
 

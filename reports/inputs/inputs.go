@@ -22,6 +22,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/store"
@@ -75,6 +76,8 @@ type Set struct {
 	Strays   []File   // texts without results in directories of logs
 	LeftOut  []string // a line for each directory of which something was not read; Warnings has them too
 	TooLarge error    // why the records are missing, if only Options.Store got them
+
+	severalJobs error // why the calls are missing
 }
 
 // Read parses files, directories and "-", each file once. After an error, the set still has the files and warnings so far.
@@ -93,7 +96,7 @@ func Read(args []string, o Options) (*Set, error) {
 	s.Stored, s.Warnings = stored, slices.Concat(asOneWarning(s.LeftOut), r.warnings, s.Warnings)
 	s.shareRecords()
 	s.freeGarbage()
-	r.addCalls()
+	err = cmp.Or(err, r.addCalls())
 	if err == nil && !s.Ends.HasContent() && s.Attachments.Empty() && !r.hasOthers {
 		err = fmt.Errorf("%s: %w", strings.Join(args, ", "), ErrNoResults)
 	}
@@ -165,9 +168,10 @@ type reader struct {
 	set       Set
 	named     map[string]bool // the absolute paths of the arguments
 	warnings  []string
-	calls     workload.Tally  // of all files, which would take too much memory with a tally each
-	stored    int             // the number of files that Store has got
-	spare     []record.Result // an empty block, from the last file
+	calls     workload.Tally    // of all files, which would take too much memory with a tally each
+	callers   nccllog.Processes // of those calls
+	stored    int               // the number of files that Store has got
+	spare     []record.Result   // an empty block, from the last file
 	hasOthers bool
 	hasReport bool
 }
@@ -216,6 +220,7 @@ func (r *reader) add(f File) error {
 	}
 	if f.Text != nil && f.Text.Workload != nil {
 		r.calls.Take(f.Text.Workload)
+		r.callers.Take(f.Path, &f.Text.Callers)
 	}
 	return f.err
 }

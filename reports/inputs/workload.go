@@ -14,6 +14,8 @@ import (
 func ReadWorkload(args []string) (table workload.Table, warnings []string, err error) {
 	set, err := Read(args, Options{OnlyLogs: true})
 	switch table = set.Attachments.Calls; {
+	case set.severalJobs != nil:
+		return nil, nil, set.severalJobs
 	case err != nil && (len(table) > 0 || !errors.Is(err, ErrNoResults)):
 		return nil, set.Warnings, err
 	case len(table) > 0:
@@ -26,16 +28,28 @@ func ReadWorkload(args []string) (table workload.Table, warnings []string, err e
 
 // LacksCalls reports whether a set has nothing but logs of NCCL that show no test, no call and no failure.
 func (s *Set) LacksCalls() bool {
-	files := slices.Concat(s.Files, s.Strays)
-	saysMore := func(f File) bool { return f.Text != nil && (len(f.Text.Runs) > 0 || f.Text.Bad()) }
 	isOfNCCL := func(f File) bool { return f.Text != nil && f.Text.IsOfNCCL }
-	return len(s.Records) == 0 && s.Attachments.Empty() && slices.ContainsFunc(files, isOfNCCL) && !slices.ContainsFunc(files, saysMore)
+	hasCalls := !s.Attachments.Empty() || s.severalJobs != nil
+	return !hasCalls && !s.showsTestOrFailure() && slices.ContainsFunc(slices.Concat(s.Files, s.Strays), isOfNCCL)
 }
 
-// addCalls gives the set the calls of all its files.
-func (r *reader) addCalls() {
+func (s *Set) showsTestOrFailure() bool {
+	saysMore := func(f File) bool { return f.Text != nil && (len(f.Text.Runs) > 0 || f.Text.Bad()) }
+	return len(s.Records) > 0 || slices.ContainsFunc(slices.Concat(s.Files, s.Strays), saysMore)
+}
+
+// addCalls gives the set the calls of all its files. Those of several jobs are an error, unless that would hide a test or a failure.
+func (r *reader) addCalls() error {
+	if r.set.severalJobs = r.callers.CheckOneJob(); r.set.severalJobs != nil {
+		if !r.set.showsTestOrFailure() {
+			return r.set.severalJobs
+		}
+		r.set.Warnings = append(r.set.Warnings, "left out the calls: "+r.set.severalJobs.Error())
+		return nil
+	}
 	r.set.Attachments.Calls = r.calls.Table()
 	if n := r.calls.Uncounted; n > 0 {
 		r.set.Warnings = append(r.set.Warnings, "the logs have too many GPUs and cases: skipped "+textfmt.Count(int(n), "call"))
 	}
+	return nil
 }

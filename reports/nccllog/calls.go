@@ -27,6 +27,7 @@ const afterDevice = "] NCCL " + levelInfo
 // It counts lines. Their opCount is no sequence number: the calls of a group share it, and it stays 0 without a proxy.
 type Calls struct {
 	workload.Tally
+	Processes   Processes
 	HasMessages bool // NCCL has logged at level INFO
 
 	shapes  map[string]shape // by "host:pid comm", because pointers repeat between processes, and pids between hosts
@@ -53,22 +54,41 @@ func (c *Calls) Parse(line []byte) {
 		m := fields{rest: message}
 		switch name := m.word(); {
 		case string(name) == "comm":
-			c.parseShape(head, m)
+			c.parseComm(head, m)
+		case bytes.HasPrefix(name, []byte("ncclComm")) && m.skip("comm "): // newer releases name the function first
+			c.parseComm(head, m)
 		case m.skip("opCount "):
 			c.parseCall(head, bytes.TrimSuffix(name, []byte(":")), m)
 		}
 	}
 }
 
-// parseShape parses the rest of "comm 0x55d0 rank 0 nRanks 16 nNodes 2 localRanks 8 …", which NCCL logs since 2.20.
-func (c *Calls) parseShape(head []byte, m fields) {
-	comm := m.word()
-	m.number("rank ")
-	ranks, nodes := m.number("nRanks "), m.number("nNodes ")
-	process, device := c.setKey(head, comm)
-	if !m.skip("localRanks") || process == 0 || nodes < 1 || nodes > ranks || ranks > record.MaxRanks {
+// parseComm parses what follows "comm ": either "0x55d0 rank 0 nranks 16 … commId 0x47dc - Init COMPLETE", or
+// "0x55d0 rank 0 nRanks 16 nNodes 2 localRanks 8 …", which NCCL logs since 2.20.
+func (c *Calls) parseComm(head []byte, m fields) {
+	process, device := c.setKey(head, m.word())
+	rank := m.number("rank ")
+	if process == 0 || rank < 0 {
 		return
 	}
+	addProcess := func(ranks int64, id []byte) {
+		if ranks > max(rank, 1) {
+			c.Processes.add(c.key[:process], place{rank: rank, ranks: ranks, device: string(device)}, id)
+		}
+	}
+	if m.skip("nranks ") {
+		ranks := decimal(m.word())
+		if own, _, _ := bytes.Cut(m.rest, []byte(afterDevice)); bytes.Contains(own, []byte("- Init ")) { // the line is whole
+			_, m.rest, _ = bytes.Cut(own, []byte(" commId "))
+			addProcess(ranks, m.word())
+		}
+		return
+	}
+	ranks, nodes := m.number("nRanks "), m.number("nNodes ")
+	if !m.skip("localRanks") || nodes < 1 || nodes > ranks || ranks > record.MaxRanks {
+		return
+	}
+	addProcess(ranks, nil)
 	if c.shapes == nil {
 		c.shapes = map[string]shape{}
 	}

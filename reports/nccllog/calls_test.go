@@ -132,7 +132,14 @@ func TestPlantedCallsSurviveDamage(t *testing.T) {
 
 func FuzzCalls(f *testing.F) {
 	f.Add(initLine("a:7:7 [0]", 1, 4, 2) + callLine("0: a:7:7 [0]", "AllGather", 10, 7, 1, 4) + callLine("1  xa:7:8 [1]", "Send", 3, 9, 1, 4))
+	f.Add("a:7:7 [0] NCCL INFO ncclCommInitRank comm 0x1 rank 0 nranks 2 commId 0x5 - Init START\n" +
+		"a:8:8 [0] NCCL INFO comm 0x1 rank 0 nranks 2 commId 0x6 - Init COMPLETE\n")
 	f.Fuzz(func(t *testing.T, log string) {
+		var all Processes
+		isOneJob := callsIn(log).Processes.CheckOneJob() == nil
+		if all.Take("log", &callsIn(log).Processes); isOneJob != (all.CheckOneJob() == nil) {
+			t.Errorf("one job: %t, but not after Take", isOneJob)
+		}
 		var calls int64
 		for _, c := range callsIn(log).Table() {
 			if calls += c.Calls; c.Calls < 1 || c.Bytes < 1 || c.Bytes > maxCallBytes || c.Ranks < 2 || c.Nodes < 0 || c.Nodes > c.Ranks {
