@@ -166,6 +166,7 @@ func TestAcceptancesAreJoinedByStoredFields(t *testing.T) {
 		delete(test, "id")
 		delete(test, "collective")
 	})
+	editReport(t, "nov", func(report map[string]any) { delete(report, "revision") })
 	expectSame("against a report of release 0.8")
 }
 

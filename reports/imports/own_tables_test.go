@@ -45,7 +45,6 @@ func TestOwnTableKeepsItsLayout(t *testing.T) {
 		{record.Processes, record.Processes, 2, 8, 1},
 		{record.Threads, record.Threads, 1, 2, 2},
 		{record.Threads, record.Threads, 3, 8, 8},
-		{"", record.Threads, 2, 4, 4}, // stored by 0.12
 	} {
 		run := ownRun(func(r *record.Result) {
 			r.Layout, r.Nodes, r.Ranks, r.Hosts = c.layout, c.nodes, c.nodes*c.perNode, []string{"a", "b", "c"}[:c.nodes]

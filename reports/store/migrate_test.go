@@ -58,7 +58,8 @@ func TestConclusionOfAReportWithoutOne(t *testing.T) {
 
 func TestOnlyReportsWithoutARevisionAreRestated(t *testing.T) {
 	for revision, want := range map[int]string{0: "confidence true true", 1: "sureness false false", 99: "sureness false false"} {
-		text := fmt.Sprintf(`{"verdict":"unknown","revision":%d,"conclusion":{"verdict":"unknown"},"collectives":[{"heading":"port, one way"}],
+		text := fmt.Sprintf(`{"verdict":"unknown","revision":%d,"conclusion":{"verdict":"unknown"},
+			"collectives":[{"heading":"port, one way"}],
 			"nodes":[{"node":"a","verdict":"pass","findings":[{"verdict":"pass","evidence":[{"from":"sureness"}]}]}]}`, revision)
 		a, err := ParseAttachments([]byte(text), "report.json")
 		if err != nil {
@@ -68,6 +69,18 @@ func TestOnlyReportsWithoutARevisionAreRestated(t *testing.T) {
 		hasID := accepted.Details.Collectives[0].ID == record.PortOneWayTest
 		if got := fmt.Sprintf("%s %t %t", a.Findings[0].Evidence[0].From, accepted.Conclusion.Incomplete, hasID); got != want {
 			t.Errorf("revision %d: %s, want %s", revision, got, want)
+		}
+	}
+}
+
+func TestStoredRecordsHaveAtLeastOurRevision(t *testing.T) {
+	for revision, want := range map[int]int{0: record.Revision, record.Revision + 1: record.Revision + 1} {
+		line, err := Encode(record.Result{Revision: revision, Op: "all_reduce", Engine: record.NCCLEngine, Ranks: 2})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := decode(line); err != nil || got.Revision != want || got.Layout != "" {
+			t.Errorf("revision %d is read as %d, with the layout %q: %v", revision, got.Revision, got.Layout, err)
 		}
 	}
 }

@@ -64,7 +64,8 @@ func TestLayouts(t *testing.T) {
 			t.Errorf("%s: expected the channels %s in %s", layout, channels[layout], text)
 		}
 	}
-	clitest.WriteFile(t, filepath.Join(dir, "old.jsonl"), strings.Replace(stored("threads.jsonl"), `"layout":"threads",`, "", 1))
+	asOld := strings.NewReplacer(`"layout":"threads",`, "", fmt.Sprintf(`"revision":%d,`, record.Revision), "")
+	clitest.WriteFile(t, filepath.Join(dir, "old.jsonl"), asOld.Replace(stored("threads.jsonl")))
 	if said := run("compare old.jsonl processes.jsonl"); !regexp.MustCompile(`layout.*threads.*processes`).MatchString(said) {
 		t.Errorf("compare does not name the layouts:\n%s", said)
 	}
