@@ -93,7 +93,7 @@ func (f *compareFlags) judge(out, errs io.Writer, args []string, gate *compare.G
 	} else if pair != nil {
 		return f.compareAcceptances(out, errs, pair, o, gate)
 	}
-	var sides []compare.Side
+	var sides []compare.Input
 	var from []string // the argument of each side
 	warnings := &dedupWriter{errs, map[string]bool{}}
 	if f.baseline != "" {
@@ -114,7 +114,8 @@ func (f *compareFlags) judge(out, errs io.Writer, args []string, gate *compare.G
 	}
 	inputs.MakeLabelsUnique(sides, from)
 	noteOmittedNetwork(errs, from)
-	c, err := compare.Compare(sides, o)
+	collectSooner(len(sides[0].Samples))
+	c, err := compare.Inputs(sides, o)
 	if f.failIf != "" && errors.Is(err, compare.ErrLost) {
 		return failGate(errs, gate, textfmt.SanitizeText(err.Error()))
 	}
@@ -222,7 +223,7 @@ func percent(s string) (float64, error) {
 }
 
 // readVariant reads one argument of compare and prints the warnings about it.
-func readVariant(errs io.Writer, arg string) (compare.Side, error) {
+func readVariant(errs io.Writer, arg string) (compare.Input, error) {
 	s, warnings, err := inputs.ReadVariant(arg)
 	warn(errs, warnings)
 	if errors.Is(err, inputs.ErrRunNumber) {

@@ -32,13 +32,13 @@ func (f *compareFlags) readAcceptances(errs io.Writer, args []string) (*acceptan
 		args = slices.Concat([]string{"baseline=" + f.baseline}, args)
 	}
 	var pair acceptancePair
-	var labelled []compare.Side
+	var labelled []compare.Input
 	for _, arg := range args {
 		label, dir, ok := inputs.FindAcceptance(arg)
 		if !ok || !f.summarizes() && f.failIf == "" {
 			return nil, nil
 		}
-		labelled, pair.dirs = append(labelled, compare.Side{Label: label}), append(pair.dirs, dir)
+		labelled, pair.dirs = append(labelled, compare.Input{Label: label}), append(pair.dirs, dir)
 	}
 	if len(args) > 2 {
 		fmt.Fprintln(errs, "busbw: note: for a summary, compare two acceptances at a time")

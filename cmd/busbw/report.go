@@ -175,10 +175,15 @@ func (f *reportFlags) read(args []string, others inputs.OtherReader) (*inputs.Se
 		o.Store = draft.add
 	}
 	set, err := inputs.Read(inputs.JoinOutputs(args), o)
-	if len(set.Records) >= inputs.ManyRecords { // they stay until the end, and the heap would grow to twice their size
+	collectSooner(len(set.Records))
+	return set, draft, err
+}
+
+// collectSooner keeps the heap from growing to twice the size of many records, which stay until the end.
+func collectSooner(records int) {
+	if records >= inputs.ManyRecords && os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50)
 	}
-	return set, draft, err
 }
 
 // sections returns a section for each kind of input.

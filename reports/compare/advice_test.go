@@ -132,7 +132,7 @@ func TestKnownConfirmations(t *testing.T) {
 }
 
 func TestKnownSingleTest(t *testing.T) {
-	row := newRow([]records{launchesAt("a", 8, withoutTies(7, 10)...), launchesAt("b", 8, scatteredGain()...)}, nil, CompareOptions{})
+	row := newRow(bySideOf([]records{launchesAt("a", 8, withoutTies(7, 10)...), launchesAt("b", 8, scatteredGain()...)}), nil, CompareOptions{})
 	for margin, verdict := range map[float64]string{0.149: Faster, 0.151: Same} {
 		e := testOnce([]Row{row}, 1, margin)
 		expectListed(t, "p is 2/C(13, 6)", "6 0.35 0.15..0.6 0.0012 "+verdict, e.Launches, e.Change, e.Between, e.P, e.Verdict)
@@ -143,7 +143,7 @@ func TestKnownSingleTest(t *testing.T) {
 func TestASingleTestComparesWholeLaunches(t *testing.T) {
 	var rows []Row
 	for _, base := range [][]float64{{5, 5, 5, 20, 20, 20}, {20, 20, 20, 5, 5, 5}} {
-		rows = append(rows, newRow([]records{launchesAt("a", 8, base...), launchesAt("b", 8, steadily(6, 15)...)}, nil, CompareOptions{}))
+		rows = append(rows, newRow(bySideOf([]records{launchesAt("a", 8, base...), launchesAt("b", 8, steadily(6, 15)...)}), nil, CompareOptions{}))
 	}
 	expectListed(t, "change", "0.5", testOnce(rows, 1, 0).Change)
 }

@@ -21,7 +21,7 @@ const (
 
 // carriers are the aspects of what carried a result's data. Each function returns "" if the result does not say.
 var carriers = []struct {
-	of   func(*record.Result) string
+	of   func(*Sample) string
 	best string
 }{
 	{networkOf, overRDMA},
@@ -30,8 +30,8 @@ var carriers = []struct {
 	{peerLinkOf, overPeerLinks},
 }
 
-func networkOf(r *record.Result) string {
-	switch path := ncclpath.Presumed(r); {
+func networkOf(r *Sample) string {
+	switch path := ncclpath.Presumed(r.Result); {
 	case r.UsesLink(record.LinkTCP) || path.Sockets:
 		return "over TCP"
 	case r.UsesLink(record.LinkVerbs) || path.RDMA:
@@ -40,7 +40,7 @@ func networkOf(r *record.Result) string {
 	return ""
 }
 
-func memoryOf(r *record.Result) string {
+func memoryOf(r *Sample) string {
 	switch {
 	case r.InGPU():
 		return inGPUMemory
@@ -51,7 +51,7 @@ func memoryOf(r *record.Result) string {
 }
 
 // stagingOf says how GPU data reached the NICs. Only NCCL's channels and counted bytes show that.
-func stagingOf(r *record.Result) string {
+func stagingOf(r *Sample) string {
 	const staged = "staged through host memory"
 	path := ncclpath.Of(r.Effective)
 	switch {
@@ -66,8 +66,8 @@ func stagingOf(r *record.Result) string {
 }
 
 // peerLinkOf says how the GPUs of one node exchanged data.
-func peerLinkOf(r *record.Result) string {
-	switch path := ncclpath.Presumed(r); {
+func peerLinkOf(r *Sample) string {
+	switch path := ncclpath.Presumed(r.Result); {
 	case r.UsesLink(record.LinkPeerAccess) || path.Peer || path.Multicast:
 		return overPeerLinks
 	case r.UsesLink(record.LinkStaged) || path.SharedMemory:
@@ -84,7 +84,7 @@ type carrierChange struct {
 
 // carrierChanges compares the links and memory of a variant with those of the baseline, in the cases that both have. A side
 // that used two links for one case counts too, because its launches were merged.
-func carrierChanges(sides []Side, side int, cases map[string][][]record.Result, order []string) (all []carrierChange) {
+func carrierChanges(sides []Input, side int, cases map[string][][]Sample, order []string) (all []carrierChange) {
 	for _, carrier := range carriers {
 		var base, mine []string
 		for _, k := range order {
@@ -107,7 +107,7 @@ func carrierChanges(sides []Side, side int, cases map[string][][]record.Result, 
 }
 
 // valuesOf returns the distinct values of the measured results, without "".
-func valuesOf(results []record.Result, of func(*record.Result) string) (values []string) {
+func valuesOf(results []Sample, of func(*Sample) string) (values []string) {
 	for i := range results {
 		if r := &results[i]; r.Error == "" && !r.IsPrediction() && of(r) != "" {
 			values = textfmt.AppendUnique(values, of(r))

@@ -15,7 +15,7 @@ import (
 const wireSlack = 1.01
 
 // ratedLimit returns the busbw that r cannot exceed: the line rate, times what its algorithm may legitimately gain.
-func ratedLimit(r *record.Result, o CompareOptions) (gbps float64, name string) {
+func ratedLimit(r *Sample, o CompareOptions) (gbps float64, name string) {
 	if r.Limit != nil && !r.Limit.Measured() {
 		more, _ := r.AllowanceOverLimit()
 		if r.Limit.IsLineRate() && record.IsLowerRate(r.LineRate().GBps, r.Limit.GBps) {
@@ -32,9 +32,9 @@ func ratedLimit(r *record.Result, o CompareOptions) (gbps float64, name string) 
 }
 
 // emptyRow returns the row of r's case, without cells.
-func emptyRow(r *record.Result, apart []string) Row {
+func emptyRow(r *Sample, apart []string) Row {
 	row := Row{Op: r.Op, Scope: r.Scope, Dtype: r.Dtype, Redop: r.Redop, Root: r.Root, InPlace: r.InPlace,
-		Bytes: record.UnroundedBytes(r), unsized: !r.HasSize(), shape: r.GroupShape()}
+		Bytes: record.UnroundedBytes(r.Result), unsized: !r.HasSize(), shape: r.GroupShape()}
 	if r.Split != nil && row.shape == "" {
 		row.split = r.SplitRule().String()
 	}
@@ -50,9 +50,9 @@ func emptyRow(r *record.Result, apart []string) Row {
 	return row
 }
 
-func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
+func newRow(of [][]Sample, apart []string, o CompareOptions) Row {
 	var row Row
-	if i := slices.IndexFunc(of, func(rs []record.Result) bool { return len(rs) > 0 }); i >= 0 {
+	if i := slices.IndexFunc(of, func(rs []Sample) bool { return len(rs) > 0 }); i >= 0 {
 		row = emptyRow(&of[i][0], apart)
 	}
 	ranks, hasMedians := -1, false
@@ -76,13 +76,13 @@ func newRow(of [][]record.Result, apart []string, o CompareOptions) Row {
 }
 
 // averageOnly reports whether r was imported with a bandwidth but no times.
-func averageOnly(r *record.Result) bool {
+func averageOnly(r *Sample) bool {
 	return len(r.Seconds) == 0 && r.Error == "" && r.Stated != nil && r.Stated.Busbw != nil && *r.Stated.Busbw > 0
 }
 
 // speedAt returns the speed of a launch with median time t: 1/t, or the busbw in GB/s. t is 0 if only a bandwidth
 // is known.
-func speedAt(r *record.Result, t float64, byBusbw bool) (speed float64, ok bool) {
+func speedAt(r *Sample, t float64, byBusbw bool) (speed float64, ok bool) {
 	if !byBusbw {
 		return 1 / t, t > 0
 	}
@@ -96,7 +96,7 @@ func speedAt(r *record.Result, t float64, byBusbw bool) (speed float64, ok bool)
 }
 
 // busbwAt returns the busbw of r at time t, in GB/s.
-func busbwAt(r *record.Result, t float64) (gbps float64, ok bool) {
+func busbwAt(r *Sample, t float64) (gbps float64, ok bool) {
 	op, err := schedule.ParseOp(r.Op)
 	if err != nil {
 		return 0, false
@@ -110,27 +110,10 @@ type launchID struct {
 	launch int
 }
 
-// Condense frees the samples that a comparison does not need, in the records of one file. A launch with several records of a case,
-// as in a pair test, keeps them for its median. So does a training job.
-func Condense(records []record.Result) {
-	type sample struct {
-		launch launchID
-		key    string
-	}
-	timed := sliceutil.Filter(sliceutil.Pointers(records), func(r *record.Result) bool { return len(r.Seconds) > 1 })
-	apart := sliceutil.Filter(chosenDimensions, func(d string) bool { return d != hostsDimension }) // hosts may be pooled
-	sampleOf := func(r *record.Result) sample { return sample{launchID{r.Run, r.Launch}, rowKey(r, apart)} }
-	for _, same := range sliceutil.GroupBy(timed, sampleOf) {
-		if len(same) == 1 && same[0].Source != record.FromTraining {
-			record.Condense(same[0])
-		}
-	}
-}
-
 // newCell merges the records of one case on one side. Speed is 1/time, or busbw if the sides differ in ranks or one
 // has only bandwidths.
-func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
-	of := map[launchID][]*record.Result{}
+func newCell(rs []Sample, byBusbw bool, o CompareOptions) (c Cell) {
+	of := map[launchID][]*Sample{}
 	var order []launchID
 	var faults []string
 	wrong, least := int64(0), false
@@ -156,8 +139,8 @@ func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
 	var runs []string
 	for _, l := range order {
 		t := 0.0
-		if slices.ContainsFunc(of[l], func(r *record.Result) bool { return len(r.Seconds) > 0 }) {
-			t = record.LaunchTimeOf(of[l])
+		if slices.ContainsFunc(of[l], func(r *Sample) bool { return len(r.Seconds) > 0 }) {
+			t = launchTime(of[l], of[l][0].byMean)
 		}
 		v, ok := speedAt(of[l][0], t, byBusbw)
 		if !ok {
@@ -218,7 +201,7 @@ func newCell(rs []record.Result, byBusbw bool, o CompareOptions) (c Cell) {
 	return c
 }
 
-func lowestRatedLimit(rs []record.Result, o CompareOptions) (gbps float64, name string) {
+func lowestRatedLimit(rs []Sample, o CompareOptions) (gbps float64, name string) {
 	for i := range rs {
 		if g, n := ratedLimit(&rs[i], o); g > 0 && (gbps == 0 || g < gbps) {
 			gbps, name = g, n
@@ -227,14 +210,14 @@ func lowestRatedLimit(rs []record.Result, o CompareOptions) (gbps float64, name 
 	return gbps, name
 }
 
-func sideInfo(s Side, at int, cases map[string][][]record.Result) SideInfo {
+func sideInfo(s Input, at int, cases map[string][][]Sample) SideInfo {
 	launches, runs := map[launchID]bool{}, map[string]bool{}
-	for _, r := range s.Results {
+	for _, r := range s.Samples {
 		launches[launchID{r.Run, r.Launch}], runs[r.Run] = true, true
 	}
-	info := SideInfo{Label: s.Label, Results: len(s.Results), Launches: len(launches), Runs: len(runs), Cost: costOf(s.Results)}
+	info := SideInfo{Label: s.Label, Results: len(s.Samples), Launches: len(launches), Runs: len(runs), Cost: costOf(s.Samples)}
 	for _, of := range cases {
-		sides := sliceutil.Count(of, func(rs []record.Result) bool { return len(rs) > 0 })
+		sides := sliceutil.Count(of, func(rs []Sample) bool { return len(rs) > 0 })
 		if len(of[at]) > 0 && sides == 1 {
 			info.Only++
 		}

@@ -124,7 +124,7 @@ func TestKnownCells(t *testing.T) {
 		"above a slow link":            {records{taking(100, limitedTo(record.LineRateLimit, 0.5))}, "1 1 100 0.7 ABOVE 0.70 0.50"},
 		"a limit without a busbw":      {records{taking(2, ofRanks(1), limitedTo(record.LineRateLimit, 1))}, "1 1 2 - - -"},
 	} {
-		got := newRow([]records{c.results}, nil, CompareOptions{}).Cells[0]
+		got := newRow(bySideOf([]records{c.results}), nil, CompareOptions{}).Cells[0]
 		expectListed(t, name, c.want, got.Launches, got.Runs, got.Seconds, got.Busbw, got.Verdict, numbersOf(got.Why))
 	}
 }
@@ -143,13 +143,13 @@ func TestSpeedIsBusbwOnlyWhereTimesCannotBeCompared(t *testing.T) {
 		"a failed import":   {taking(1, asFailed, stating(70)), "0.5"},
 		"nothing is stated": {taking(1, asUntimed, func(r *record.Result) { r.Stated = &record.Stated{} }), "0.5"},
 	} {
-		expectListed(t, name, c.want, newRow([]records{{c.other}, {taking(2), taking(2)}}, nil, CompareOptions{}).Cells[1].speeds[0])
+		expectListed(t, name, c.want, newRow(bySideOf([]records{{c.other}, {taking(2), taking(2)}}), nil, CompareOptions{}).Cells[1].speeds[0])
 	}
 }
 
 func TestARowIsNamedByItsFirstRecord(t *testing.T) {
 	split := func(r *record.Result) { r.Split = &record.Split{Rule: "DIV 16"} }
-	r := newRow([]records{nil, {taking(1, ofRoot(3), asInPlace, split)}, {taking(1, asTree)}}, []string{"algorithm", "ranks"},
+	r := newRow(bySideOf([]records{nil, {taking(1, ofRoot(3), asInPlace, split)}, {taking(1, asTree)}}), []string{"algorithm", "ranks"},
 		CompareOptions{})
 	expectListed(t, "row", "all_reduce cross float sum 3 true 40000000000 map[algorithm:ring ranks:8] DIV 16 false 3",
 		r.Op, r.Scope, r.Dtype, r.Redop, *r.Root, r.InPlace, r.Bytes, r.With, r.split, r.unsized, len(r.Cells))
@@ -170,7 +170,7 @@ func TestKnownRatedLimits(t *testing.T) {
 		"a tree's own limit":    {records{taking(1, asTree, rated(40))}, 0, "40 -"},
 		"NVLS over a limit":     {records{taking(1, rated(40), asNCCL, func(r *record.Result) { r.Algorithm = "nvls" })}, 0, "70 -"},
 	} {
-		gbps, limit := lowestRatedLimit(c.results, CompareOptions{Wire: c.wire})
+		gbps, limit := lowestRatedLimit(samplesOf(c.results), CompareOptions{Wire: c.wire})
 		expectListed(t, name, c.want, gbps, numbersOf(limit))
 	}
 }

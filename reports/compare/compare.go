@@ -104,21 +104,28 @@ var ErrNothingInCommon = errors.New("nothing in common")
 // What differs only between sides is the subject of the comparison, and is listed in Differ.
 // Compare fails with ErrNothingInCommon, or if a side has no results.
 func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
+	return Inputs(sliceutil.Map(sides, Side.Input), o)
+}
+
+// Inputs is [Compare] for samples, such as those of a [Pool].
+func Inputs(sides []Input, o CompareOptions) (*Comparison, error) {
 	c := &Comparison{Margin: o.Margin}
+	sides = sliceutil.Map(sides, func(s Input) Input { return Input{s.Label, slices.Clone(s.Samples)} }) // they are changed below
 	for _, s := range sides {
-		for _, batch := range record.Batches(s.Results) {
-			c.addTimings(record.Measurements(batch))
+		for _, run := range sliceutil.GroupBy(s.Samples, func(r Sample) string { return r.Run }) {
+			c.addTimings(record.Measurements(sliceutil.Map(run, Sample.record)))
 		}
 	}
 	for _, s := range sides {
-		if len(s.Results) == 0 {
+		if len(s.Samples) == 0 {
 			return nil, fmt.Errorf("%s has no results", s.Label)
 		}
 	}
-	if base := sides[0]; !slices.ContainsFunc(base.Results, showsTest) {
-		return nil, fmt.Errorf("%w: %s failed: %s", ErrNothingInCommon, base.Label, textfmt.Sanitize(base.Results[0].Error, 200))
+	if base := sides[0]; !slices.ContainsFunc(base.Samples, showsTest) {
+		return nil, fmt.Errorf("%w: %s failed: %s", ErrNothingInCommon, base.Label, textfmt.Sanitize(base.Samples[0].Error, 200))
 	}
-	sides = withSameTerms(withSameNames(sides))
+	alignNames(sides)
+	alignTerms(sides)
 	c.Nodes = nodeRows(sides)
 	sides, c.Warnings = alignJobs(withScopes(withLoopback(sides)))
 	varying := varyingWithinSide(sides)
@@ -134,13 +141,13 @@ func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
 	}
 	cases, order, sides = hosts.cases, hosts.order, hosts.withoutUnusedRuns(sides)
 	c.pooling = hosts.poolingNote()
-	measured := sliceutil.Map(sides, func(s Side) map[string]bool { return measuredOps(s.Results) })
+	measured := sliceutil.Map(sides, func(s Input) map[string]bool { return measuredOps(s.Samples) })
 	for _, k := range order {
 		if row := hosts.newRow(k, apart, o); row.comparable() && !isEarlyCrash(cases[k], measured) {
 			c.Rows = append(c.Rows, row)
 		}
 	}
-	c.hasJob = anySide(sides, func(r record.Result) bool { return r.Source == record.FromTraining })
+	c.hasJob = anySide(sides, func(r Sample) bool { return r.Source == record.FromTraining })
 	if !c.hasJob { // a job has its own sizes
 		c.gaps = findGaps(sides, cases, order, apart)
 	}
@@ -173,9 +180,9 @@ func (c *Comparison) addTimings(measurements []record.Measurement) {
 }
 
 // judgeRows sorts the rows, names the sides, and sets the verdicts of the variants.
-func (c *Comparison) judgeRows(sides []Side, cases map[string][][]record.Result) {
-	slices.SortStableFunc(c.Rows, compareRows)
-	c.Sides = sliceutil.Map(sides, func(s Side) SideInfo { return SideInfo{Label: s.Label} })
+func (c *Comparison) judgeRows(sides []Input, cases map[string][][]Sample) {
+	sortRows(c.Rows)
+	c.Sides = sliceutil.Map(sides, func(s Input) SideInfo { return SideInfo{Label: s.Label} })
 	for side := 1; side < len(sides) && len(c.Rows) > 0; side++ {
 		c.judge(side)
 		c.judgeMeans(side)
@@ -184,7 +191,7 @@ func (c *Comparison) judgeRows(sides []Side, cases map[string][][]record.Result)
 }
 
 // showsTest is false for the record of a log that failed before it showed a test. That record names no tool.
-func showsTest(r record.Result) bool { return r.Source != record.ImportedSource || r.Error == "" }
+func showsTest(r Sample) bool { return r.Source != record.ImportedSource || r.Error == "" }
 
 // comparable reports whether the baseline and at least one variant have the case.
 func (r *Row) comparable() bool {
@@ -192,9 +199,19 @@ func (r *Row) comparable() bool {
 	return present(r.Cells[0]) && slices.ContainsFunc(r.Cells[1:], present)
 }
 
-// compareRows orders rows by table, then by size.
-func compareRows(a, b Row) int {
-	return cmp.Or(strings.Compare(a.title(), b.title()), cmp.Compare(a.Bytes, b.Bytes))
+// sortRows orders rows by table, then by size.
+func sortRows(rows []Row) {
+	type titled struct {
+		title string
+		row   *Row
+	}
+	all := sliceutil.Map(sliceutil.Pointers(slices.Clone(rows)), func(r *Row) titled { return titled{r.title(), r} })
+	slices.SortStableFunc(all, func(a, b titled) int {
+		return cmp.Or(strings.Compare(a.title, b.title), cmp.Compare(a.row.Bytes, b.row.Bytes))
+	})
+	for i := range all {
+		rows[i] = *all[i].row
+	}
 }
 
 // title returns the title of the row's table, which covers all sizes.
@@ -234,33 +251,38 @@ func (r *Row) titleWith(place string) string {
 	return text
 }
 
-// caseKey returns the same key for records that measure the same thing.
-func caseKey(r *record.Result) string {
+// tableKey returns the same key for records that measure the same thing at any size. apart lists further dimensions that separate cases.
+func tableKey(r *Sample, apart []string) string {
 	root := "-"
 	if r.Root != nil {
 		root = strconv.Itoa(*r.Root)
 	}
-	return fmt.Sprintf("%q", []string{r.Op, r.Scope, r.GroupShape(), r.Dtype, r.Redop, root, strconv.FormatBool(r.InPlace),
-		strconv.FormatInt(record.UnroundedBytes(r), 10)})
+	key := make([]byte, 0, 128)
+	for _, text := range []string{r.Op, r.Scope, r.GroupShape(), r.Dtype, r.Redop, root, strconv.FormatBool(r.InPlace)} {
+		key = append(strconv.AppendQuote(key, text), ' ')
+	}
+	for _, d := range apart {
+		key = append(append(key, 0), dimension(r, d)...)
+	}
+	return string(key)
 }
 
-// rowKey is caseKey with further dimensions that separate cases.
-func rowKey(r *record.Result, apart []string) string {
-	key := caseKey(r)
-	for _, d := range apart {
-		key += "\x00" + dimension(r, d)
-	}
-	return key
+// rowKey is tableKey for one size.
+func rowKey(r *Sample, apart []string) string {
+	return strconv.FormatInt(record.UnroundedBytes(r.Result), 10) + tableKey(r, apart)
 }
+
+// caseKey returns the same key for records that measure the same thing, with any settings.
+func caseKey(r *Sample) string { return rowKey(r, nil) }
 
 // groupByCase groups all records by case, then by side. apart lists further dimensions that separate cases.
-func groupByCase(sides []Side, apart []string) (cases map[string][][]record.Result, order []string) {
-	cases = map[string][][]record.Result{}
+func groupByCase(sides []Input, apart []string) (cases map[string][][]Sample, order []string) {
+	cases = map[string][][]Sample{}
 	for i, s := range sides {
-		for _, same := range sliceutil.GroupBy(sliceutil.Pointers(s.Results), func(r *record.Result) string { return rowKey(r, apart) }) {
+		for _, same := range sliceutil.GroupBy(sliceutil.Pointers(s.Samples), func(r *Sample) string { return rowKey(r, apart) }) {
 			k := rowKey(same[0], apart)
 			if cases[k] == nil {
-				cases[k] = make([][]record.Result, len(sides))
+				cases[k] = make([][]Sample, len(sides))
 				order = append(order, k)
 			}
 			cases[k][i] = sliceutil.Values(same)
@@ -274,6 +296,15 @@ type Side struct {
 	Label   string
 	Results []record.Result
 }
+
+// An Input is a side as a comparison works on it.
+type Input struct {
+	Label   string
+	Samples []Sample
+}
+
+// Input returns samples that refer to the records of s.
+func (s Side) Input() Input { return Input{s.Label, samplesOf(s.Results)} }
 
 // SideInfo summarizes a side.
 type SideInfo struct {
@@ -291,11 +322,11 @@ const maxSettingSides = 16
 
 // splitBySetting makes a side of each setting of each side. apart lists the dimensions in which settings differ. It
 // returns nil if the first setting still shares no case with another of the given sides.
-func splitBySetting(sides []Side, apart []string) (parts []Side) {
+func splitBySetting(sides []Input, apart []string) (parts []Input) {
 	first, common := map[string]bool{}, false
 	for i, s := range sides {
 		at := map[string]int{}
-		for _, r := range s.Results {
+		for _, r := range s.Samples {
 			k := ""
 			for _, d := range apart {
 				k += "\x00" + dimension(&r, d)
@@ -305,10 +336,10 @@ func splitBySetting(sides []Side, apart []string) (parts []Side) {
 					return nil
 				}
 				at[k] = len(parts)
-				parts = append(parts, Side{Label: fmt.Sprintf("%s:%d", s.Label, len(at))})
+				parts = append(parts, Input{Label: fmt.Sprintf("%s:%d", s.Label, len(at))})
 			}
-			r.Planned = 0 // it counts the results of all settings
-			parts[at[k]].Results = append(parts[at[k]].Results, r)
+			r.edit().Planned = 0 // it counts the results of all settings
+			parts[at[k]].Samples = append(parts[at[k]].Samples, r)
 			if at[k] == 0 {
 				first[caseKey(&r)] = true
 			}
@@ -325,9 +356,9 @@ func splitBySetting(sides []Side, apart []string) (parts []Side) {
 }
 
 // compareParts compares the sides from splitBySetting, and adds a warning that explains them.
-func compareParts(parts []Side, nodes []NodeRow, o CompareOptions) (*Comparison, error) {
+func compareParts(parts []Input, nodes []NodeRow, o CompareOptions) (*Comparison, error) {
 	o.History = nil // the first part is only one of its settings
-	c, err := Compare(parts, o)
+	c, err := Inputs(parts, o)
 	if err == nil {
 		c.Nodes = nodes
 		c.Warnings = slices.Insert(c.Warnings, 0,
@@ -338,19 +369,20 @@ func compareParts(parts []Side, nodes []NodeRow, o CompareOptions) (*Comparison,
 
 // withLoopback turns perftest's loopback results into a setting of its two-port tests, so that they can be
 // compared.
-func withLoopback(sides []Side) []Side {
-	across := func(r record.Result) bool { return r.Engine == record.PerftestEngine && r.Scope == record.CrossScope }
+func withLoopback(sides []Input) []Input {
+	across := func(r Sample) bool { return r.Engine == record.PerftestEngine && r.Scope == record.CrossScope }
 	if !anySide(sides, across) {
 		return sides
 	}
 	sides = slices.Clone(sides)
 	for i := range sides {
-		sides[i].Results = slices.Clone(sides[i].Results)
-		for j := range sides[i].Results {
-			if r := &sides[i].Results[j]; r.Engine == record.PerftestEngine && r.Scope == record.IntraScope {
+		sides[i].Samples = slices.Clone(sides[i].Samples)
+		for j := range sides[i].Samples {
+			if r := &sides[i].Samples[j]; r.Engine == record.PerftestEngine && r.Scope == record.IntraScope {
 				config := map[string]string{"loopback": "true"}
 				maps.Copy(config, r.Config)
-				r.Scope, r.Config = record.CrossScope, config
+				own := r.edit()
+				own.Scope, own.Config = record.CrossScope, config
 			}
 		}
 	}
@@ -358,15 +390,15 @@ func withLoopback(sides []Side) []Side {
 }
 
 // lacksScope reports whether r is from an MPI log, which does not say where the ranks ran.
-func lacksScope(r record.Result) bool { return r.Engine == record.MPIEngine && r.Scope == "" }
+func lacksScope(r Sample) bool { return r.Engine == record.MPIEngine && r.Scope == "" }
 
-func anySide(sides []Side, is func(record.Result) bool) bool {
-	return slices.ContainsFunc(sides, func(s Side) bool { return slices.ContainsFunc(s.Results, is) })
+func anySide(sides []Input, is func(Sample) bool) bool {
+	return slices.ContainsFunc(sides, func(s Input) bool { return slices.ContainsFunc(s.Samples, is) })
 }
 
 // withScopes copies each record that lacks a scope into every scope that has its operation with the same rank
 // count, or else with any.
-func withScopes(sides []Side) []Side {
+func withScopes(sides []Input) []Input {
 	if !anySide(sides, lacksScope) {
 		return sides
 	}
@@ -376,8 +408,8 @@ func withScopes(sides []Side) []Side {
 	}
 	scopes := map[group][]string{}
 	for _, s := range sides {
-		for i := range s.Results {
-			if r := &s.Results[i]; r.Scope != "" {
+		for i := range s.Samples {
+			if r := &s.Samples[i]; r.Scope != "" {
 				for _, g := range []group{{r.Op, r.Ranks}, {r.Op, 0}} {
 					scopes[g] = textfmt.AppendUnique(scopes[g], r.Scope)
 				}
@@ -386,17 +418,19 @@ func withScopes(sides []Side) []Side {
 	}
 	out := slices.Clone(sides)
 	for i, s := range sides {
-		out[i].Results = nil
-		for _, r := range s.Results {
+		out[i].Samples = nil
+		for _, r := range s.Samples {
 			places := scopes[group{r.Op, r.Ranks}]
 			if places == nil {
 				places = scopes[group{r.Op, 0}]
 			}
 			if places == nil || !lacksScope(r) {
-				places = []string{r.Scope}
+				out[i].Samples = append(out[i].Samples, r)
+				continue
 			}
-			for _, r.Scope = range places {
-				out[i].Results = append(out[i].Results, r)
+			for _, scope := range places {
+				r.edit().Scope = scope
+				out[i].Samples = append(out[i].Samples, r)
 			}
 		}
 	}
@@ -404,12 +438,12 @@ func withScopes(sides []Side) []Side {
 }
 
 // warnOfMPI warns of what makes MPI's and busbw's results hard to compare.
-func (c *Comparison) warnOfMPI(sides []Side) {
-	if !anySide(sides, func(r record.Result) bool { return r.Engine == record.MPIEngine }) {
+func (c *Comparison) warnOfMPI(sides []Input) {
+	if !anySide(sides, func(r Sample) bool { return r.Engine == record.MPIEngine }) {
 		return
 	}
 	for i, s := range sides {
-		if slices.ContainsFunc(s.Results, func(r record.Result) bool {
+		if slices.ContainsFunc(s.Samples, func(r Sample) bool {
 			return r.UsesLink(record.LinkTCP) && r.Limit != nil && r.Limit.Name == record.LoopbackLimit
 		}) {
 			c.Warnings = append(c.Warnings,
@@ -417,7 +451,7 @@ func (c *Comparison) warnOfMPI(sides []Side) {
 					"measure one node (--local 1x2 for two ranks), or make sure that MPI used TCP "+
 					"(Open MPI: --mca pml ob1 --mca btl tcp,self)")
 		}
-		if slices.ContainsFunc(s.Results, func(r record.Result) bool { return r.Engine == record.MPIEngine && r.Scope != "" }) {
+		if slices.ContainsFunc(s.Samples, func(r Sample) bool { return r.Engine == record.MPIEngine && r.Scope != "" }) {
 			c.Warnings = append(c.Warnings, c.Sides[i].Label+" does not say where its ranks ran: use the rows of the matching scope")
 		}
 	}

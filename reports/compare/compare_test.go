@@ -371,13 +371,13 @@ func TestCompareAboveWire(t *testing.T) {
 		for range 10 {
 			r.Seconds = append(r.Seconds, float64(r.Bytes)*bus/c.busbw/1e9)
 		}
-		if cell := newCell([]record.Result{r}, false, CompareOptions{}); (cell.Verdict == Beyond) != c.wrong {
+		if cell := newCell(samplesOf([]record.Result{r}), false, CompareOptions{}); (cell.Verdict == Beyond) != c.wrong {
 			t.Errorf("%q, %g of %g GB/s: verdict %q: %s", c.told, c.busbw, c.limit, cell.Verdict, cell.Why)
 		}
 	}
 	tree := recordtest.Sample("global", "nccl", 16, 1<<30, float64(1<<30)*1.875/471.2e9)
 	tree.Engine, tree.Effective = "nccl", map[string]string{"nccl algorithm": "Tree"}
-	if cell := newCell([]record.Result{tree}, false, CompareOptions{Wire: 400}); cell.Verdict == Beyond {
+	if cell := newCell(samplesOf([]record.Result{tree}), false, CompareOptions{Wire: 400}); cell.Verdict == Beyond {
 		t.Errorf("a tree on two nodes, above the wire's rate: %s", cell.Why)
 	}
 }
@@ -386,7 +386,7 @@ func TestRegistrationIsAnEffect(t *testing.T) {
 	registered := recordtest.HGXH100(2).Result(record.CrossScope, record.NativeEngine, 1<<20)
 	unregistered := registered
 	unregistered.Effective = map[string]string{record.GPUModel: registered.Effective[record.GPUModel], record.GPURegistration: "off"}
-	if got := strings.Join(effects(&unregistered, &registered), ", "); got != "GPU memory registration off → dma-buf" {
+	if got := strings.Join(effects(sampleOf(&unregistered), sampleOf(&registered)), ", "); got != "GPU memory registration off → dma-buf" {
 		t.Errorf("effect in a sweep: %q", got)
 	}
 }
@@ -604,7 +604,7 @@ func TestUpToSixteenSettingsBecomeSides(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if got, err := compareParts([]Side{other, other}, []NodeRow{{Node: "n"}}, CompareOptions{}); err != nil || len(got.Nodes) != 1 {
+	if got, err := compareParts(inputsOf([]Side{other, other}), []NodeRow{{Node: "n"}}, CompareOptions{}); err != nil || len(got.Nodes) != 1 {
 		t.Errorf("the rows of a job's nodes: %+v, %v", got, err)
 	}
 }
@@ -620,8 +620,8 @@ func TestLoopbackIsASettingOfPerftest(t *testing.T) {
 		"beside another engine": {taking(1), "intra map[qp:2] intra map[]"},
 	} {
 		sides := []Side{{"a", records{taking(1, perftest, intra, ofConfig(stringMap{"qp": "2"})), taking(1, intra)}}, {"b", records{c.other}}}
-		got := withLoopback(sides)
-		expectListed(t, name, c.want, got[0].Results[0].Scope, got[0].Results[0].Config, got[0].Results[1].Scope, got[1].Results[0].Config)
+		got := withLoopback(inputsOf(sides))
+		expectListed(t, name, c.want, got[0].Samples[0].Scope, got[0].Samples[0].Config, got[0].Samples[1].Scope, got[1].Samples[0].Config)
 		expectListed(t, name+", the input", "intra map[qp:2]", sides[0].Results[0].Scope, sides[0].Results[0].Config)
 	}
 }
@@ -641,7 +641,7 @@ func TestScopesOfAnMPILog(t *testing.T) {
 		"another engine":      {asNCCL, "-"},
 	} {
 		var scopes []any
-		for _, r := range withScopes([]Side{known, {"b", records{taking(1, asMPI, ofScope(""), c.edit)}}})[1].Results {
+		for _, r := range withScopes(inputsOf([]Side{known, {"b", records{taking(1, asMPI, ofScope(""), c.edit)}}}))[1].Samples {
 			scopes = append(scopes, r.Scope)
 		}
 		expectListed(t, name, c.want, scopes...)
@@ -662,7 +662,7 @@ func TestWhichSideIsWarnedOfMPI(t *testing.T) {
 	} {
 		got := Comparison{Sides: []SideInfo{{Label: "a"}, {Label: "b"}}}
 		c.b.Time = time.Time{}
-		got.warnOfConfounders([]Side{{"a", records{c.a}}, {"b", records{c.b}}})
+		got.warnOfConfounders(inputsOf([]Side{{"a", records{c.a}}, {"b", records{c.b}}}))
 		expectListed(t, name, c.want, fmt.Sprintf("%.1s", got.Warnings))
 	}
 }

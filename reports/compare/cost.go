@@ -26,7 +26,7 @@ type SettingCost struct {
 }
 
 // costOf returns the cost of a setting's results, or nil if they have none.
-func costOf(results []record.Result) *SettingCost {
+func costOf(results []Sample) *SettingCost {
 	c, byTest := &SettingCost{}, map[string]map[launchID]record.Cost{}
 	for i := range results {
 		r := &results[i]
@@ -38,7 +38,7 @@ func costOf(results []record.Result) *SettingCost {
 			byTest[test] = map[launchID]record.Cost{}
 		}
 		byTest[test][launch] = byTest[test][launch].Max(r.Cost)
-		c.Channels = max(c.Channels, channelsOf(r))
+		c.Channels = max(c.Channels, channelsOf(r.Result))
 	}
 	c.tests = slices.Sorted(maps.Keys(byTest))
 	for _, test := range c.tests {
@@ -181,7 +181,7 @@ func (c *SettingCost) startupText() string {
 
 // CostOfRun returns the line "cost" for the results of one setting.
 func CostOfRun(results []record.Result) string {
-	c := cmp.Or(costOf(results), &SettingCost{})
+	c := cmp.Or(costOf(samplesOf(results)), &SettingCost{})
 	memory, startup := "GPU memory was not measured: that needs --engine nccl, and for each rank a GPU with its own memory", ""
 	if c.MemoryBytes != nil {
 		memory = "NCCL took " + c.memoryText() + " of memory per GPU"

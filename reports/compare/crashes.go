@@ -19,7 +19,7 @@ type crashes struct {
 }
 
 // crashOf returns the error that ended the launch of r, or "". A log that merely stops after some rows has none.
-func crashOf(r *record.Result) string {
+func crashOf(r *Sample) string {
 	if r.Stated == nil {
 		return r.Error
 	}
@@ -27,7 +27,7 @@ func crashOf(r *record.Result) string {
 }
 
 // reportedCrashOf is like crashOf, but ignores a test that stopped without a message.
-func reportedCrashOf(r *record.Result) string {
+func reportedCrashOf(r *Sample) string {
 	if r.Stated != nil && r.Stated.Silent {
 		return ""
 	}
@@ -35,7 +35,7 @@ func reportedCrashOf(r *record.Result) string {
 }
 
 // countCrashes counts the launches of an operation. A test that crashed before it showed its operation counts for each.
-func countCrashes(results []record.Result, op string, errorOf func(*record.Result) string) (c crashes) {
+func countCrashes(results []Sample, op string, errorOf func(*Sample) string) (c crashes) {
 	all, crashed := map[launchID]bool{}, map[launchID]bool{}
 	for i := range results {
 		r := &results[i]
@@ -68,7 +68,7 @@ func (c crashes) exceeds(baseline crashes) bool {
 
 // judgeCrashes describes a variant's crashes, to follow its name: those of the first of ops in which they exceed the baseline's,
 // or else those that the baseline's excuse.
-func judgeCrashes(baseline, variant []record.Result, ops map[string]bool) (excess, excused string) {
+func judgeCrashes(baseline, variant []Sample, ops map[string]bool) (excess, excused string) {
 	for _, op := range slices.Sorted(maps.Keys(ops)) {
 		// A silent stop may be a log that was cut, so the baseline's do not excuse an error.
 		own, theirs := countCrashes(variant, op, reportedCrashOf), countCrashes(baseline, op, reportedCrashOf)
@@ -90,7 +90,7 @@ func judgeCrashes(baseline, variant []record.Result, ops map[string]bool) (exces
 }
 
 // countStops counts as crashed the launches of an operation whose logs stop, without an error, before the sizes that others reach.
-func countStops(results []record.Result, op string) (c crashes) {
+func countStops(results []Sample, op string) (c crashes) {
 	reached, isCut, largest := map[launchID]int64{}, map[launchID]bool{}, int64(0)
 	for i := range results {
 		if r := &results[i]; r.Op == op && r.Stated != nil && crashOf(r) == "" {
@@ -108,7 +108,7 @@ func countStops(results []record.Result, op string) (c crashes) {
 }
 
 // judgeStops describes the launches of a variant that may have hung within their tables, or returns "". A time limit explains one.
-func judgeStops(baseline, variant []record.Result, ops map[string]bool) string {
+func judgeStops(baseline, variant []Sample, ops map[string]bool) string {
 	for _, op := range slices.Sorted(maps.Keys(ops)) {
 		if own, theirs := countStops(variant, op), countStops(baseline, op); own.crashed > 1 && own.exceeds(theirs) {
 			return fmt.Sprintf("stops within its table in %d of %d launches of %s, and the baseline in %d of %d",

@@ -42,7 +42,7 @@ const (
 )
 
 // lacks reports whether a dimension does not apply to r, was not stored, or r failed before it was known.
-func lacks(r *record.Result, d string) bool {
+func lacks(r *Sample, d string) bool {
 	if d == hostsDimension {
 		return record.IsUnnamed(r.Hosts)
 	}
@@ -61,7 +61,7 @@ const heading = "heading"
 const unset = "(unset)"
 
 // dimension returns the value of a dimension of r. Any name that is not a known dimension is looked up in Config.
-func dimension(r *record.Result, what string) string {
+func dimension(r *Sample, what string) string {
 	switch what {
 	case "algorithm":
 		return r.RequestedAlgorithm()
@@ -120,7 +120,7 @@ func dimension(r *record.Result, what string) string {
 }
 
 // settingText returns the value of a setting. If the nodes differ, it counts those with each value, so that a change on some shows.
-func settingText(r *record.Result, name string) string {
+func settingText(r *Sample, name string) string {
 	value := r.Setting(name)
 	if value != record.DiffersByNode {
 		return record.RedactValue(name, value)
@@ -140,7 +140,7 @@ func settingText(r *record.Result, name string) string {
 
 // scheduleOf returns which form of a native ring, tree or chain ran, or "" for any other result. Earlier releases had
 // fewer forms; see record.ScheduleVersion.
-func scheduleOf(r *record.Result) string {
+func scheduleOf(r *Sample) string {
 	op, err := schedule.ParseOp(r.Op)
 	switch {
 	case err != nil || r.Engine != record.NativeEngine || r.IsPrediction() || !schedule.TakesRails(op, r.Algorithm):
@@ -154,11 +154,11 @@ func scheduleOf(r *record.Result) string {
 }
 
 // settingNames returns the sorted names of the settings of all records.
-func settingNames(sides []Side) []string {
+func settingNames(sides []Input) []string {
 	names := map[string]string{}
 	for _, s := range sides {
-		for i := range s.Results {
-			maps.Copy(names, s.Results[i].Config)
+		for i := range s.Samples {
+			maps.Copy(names, s.Samples[i].Config)
 		}
 	}
 	delete(names, heading)
@@ -166,13 +166,13 @@ func settingNames(sides []Side) []string {
 }
 
 // varyingWithinSide returns the dimensions that vary within one case of one side.
-func varyingWithinSide(sides []Side) (apart []string) {
+func varyingWithinSide(sides []Input) (apart []string) {
 	var first [][]int // by side and record: the index of the first record of the same case
 	for _, s := range sides {
 		at := map[string]int{}
-		of := make([]int, len(s.Results))
-		for i := range s.Results {
-			k := caseKey(&s.Results[i])
+		of := make([]int, len(s.Samples))
+		for i := range s.Samples {
+			k := caseKey(&s.Samples[i])
 			if _, ok := at[k]; !ok {
 				at[k] = i
 			}
@@ -182,7 +182,7 @@ func varyingWithinSide(sides []Side) (apart []string) {
 	}
 	for _, d := range slices.Concat(chosenDimensions, settingNames(sides)) {
 		for i, s := range sides {
-			if varies(s.Results, first[i], d) {
+			if varies(s.Samples, first[i], d) {
 				apart = append(apart, d)
 				break
 			}
@@ -191,7 +191,7 @@ func varyingWithinSide(sides []Side) (apart []string) {
 	return apart
 }
 
-func varies(results []record.Result, first []int, d string) bool {
+func varies(results []Sample, first []int, d string) bool {
 	for i := range results {
 		a, b := &results[i], &results[first[i]]
 		if !lacks(a, d) && !lacks(b, d) && dimension(a, d) != dimension(b, d) {
@@ -203,7 +203,7 @@ func varies(results []record.Result, first []int, d string) bool {
 
 // findDifferences lists the dimensions in which the sides differ, and warns if a change cannot be attributed to one
 // of them.
-func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.Result, order, apart []string) {
+func (c *Comparison) findDifferences(sides []Input, cases map[string][][]Sample, order, apart []string) {
 	for _, d := range slices.Concat(chosenDimensions, []string{spanDimension}, settingNames(sides), derivedDimensions) {
 		if slices.Contains(apart, d) {
 			continue
@@ -231,15 +231,15 @@ func (c *Comparison) findDifferences(sides []Side, cases map[string][][]record.R
 		c.Differ = append(c.Differ, one)
 	}
 	c.addIterationsDifference(sides, cases, order)
-	c.addInventoryDifferences(sliceutil.Map(sides, func(s Side) record.Inventory { return inventoryOf(s.Results) }))
+	c.addInventoryDifferences(sliceutil.Map(sides, func(s Input) record.Inventory { return inventoryOf(s.Samples) }))
 	c.findLoggedDifferences(sides)
 	c.warnOfConfounders(sides)
 }
 
 // valuesInCase returns the distinct values of dimension d that each side has in the results of one case.
-func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]string {
+func (c *Comparison) valuesInCase(results [][]Sample, d string) [][]string {
 	values := make([][]string, len(results))
-	log := firstOf(results, (*record.Result).IsOfNCCLTests)
+	log := firstOf(results, (*Sample).IsOfNCCLTests)
 	if log != nil && firstOf(results, isOwnOnNCCL) != nil && isOnlyNaming(log, d) {
 		return values
 	}
@@ -264,17 +264,18 @@ func (c *Comparison) valuesInCase(results [][]record.Result, d string) [][]strin
 	return values
 }
 
-func isOwnOnNCCL(r *record.Result) bool { return r.OnNCCL() && !r.IsImported() }
+func isOwnOnNCCL(r *Sample) bool { return r.OnNCCL() && !r.IsImported() }
 
 // isOnlyNaming reports whether a log of nccl-tests differs in dimension d even from the run that reproduces it.
-func isOnlyNaming(log *record.Result, d string) bool {
+func isOnlyNaming(log *Sample, d string) bool {
 	return d == loggedTestsVersion || (d == "algorithm" || d == "link") && dimension(log, d) == ""
 }
 
 // withoutUnloggedOptions returns r without what a log does not show: its -a, and the rule of a split if spanDimension stands for it.
 // log is nil for an import of another tool.
-func withoutUnloggedOptions(r, log *record.Result) *record.Result {
+func withoutUnloggedOptions(r, log *Sample) *Sample {
 	r = new(*r)
+	r.edit()
 	if log != nil || r.Average == record.AverageMean {
 		r.Average = ""
 	}
@@ -317,7 +318,7 @@ func (c *Comparison) respects(side int) (set []string) {
 }
 
 // warnOfConfounders warns of anything that keeps a change from being attributed to one cause.
-func (c *Comparison) warnOfConfounders(sides []Side) {
+func (c *Comparison) warnOfConfounders(sides []Input) {
 	c.warnOfMPI(sides)
 	if c.pooling != "" {
 		c.Warnings = append(c.Warnings, c.pooling)
@@ -328,12 +329,12 @@ func (c *Comparison) warnOfConfounders(sides []Side) {
 				fmt.Sprintf("%s differs from %s in %d respects (%s): a change cannot be attributed to any one of them",
 					c.Sides[i].Label, c.Sides[0].Label, len(set), strings.Join(set, ", ")))
 		}
-		if n := sharedLaunches(sides[0].Results, sides[i].Results); n > 0 {
+		if n := sharedLaunches(sides[0].Samples, sides[i].Samples); n > 0 {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s and %s have %s in common, which hides any difference",
 				c.Sides[0].Label, c.Sides[i].Label, textfmt.Count(n, "launch")))
 		}
-		if gap := timeBetween(sides[0].Results, sides[i].Results); gap != "" && !allPredicted(sides[0].Results) &&
-			!allPredicted(sides[i].Results) {
+		if gap := timeBetween(sides[0].Samples, sides[i].Samples); gap != "" && !allPredicted(sides[0].Samples) &&
+			!allPredicted(sides[i].Samples) {
 			c.sequential = true
 			c.Warnings = append(c.Warnings,
 				fmt.Sprintf("%s and %s were measured %s apart: a change in the machine would look the same; "+
@@ -342,14 +343,14 @@ func (c *Comparison) warnOfConfounders(sides []Side) {
 		}
 	}
 	for i, s := range sides {
-		for _, off := range disabledTransports(s.Results[0].Config) {
+		for _, off := range disabledTransports(s.Samples[0].Config) {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%s: %s", c.Sides[i].Label, off))
 		}
 	}
 }
 
 // sharedLaunches returns the number of launches that are in both a and b.
-func sharedLaunches(a, b []record.Result) int {
+func sharedLaunches(a, b []Sample) int {
 	type launch struct {
 		run    string
 		number int
@@ -357,7 +358,7 @@ func sharedLaunches(a, b []record.Result) int {
 		bytes  int64
 		time   float64 // of its first iteration
 	}
-	of := func(r *record.Result) launch {
+	of := func(r *Sample) launch {
 		l := launch{r.Run, r.Launch, r.Time, r.Bytes, 0}
 		if len(r.Seconds) > 0 {
 			l.time = r.Seconds[0]
@@ -379,9 +380,9 @@ func sharedLaunches(a, b []record.Result) int {
 
 // timeBetween returns the time from the end of one set of records to the start of the other, or "" if they overlap
 // or have no times.
-func timeBetween(a, b []record.Result) string {
-	alo, ahi := record.Period(a)
-	blo, bhi := record.Period(b)
+func timeBetween(a, b []Sample) string {
+	alo, ahi := period(a)
+	blo, bhi := period(b)
 	if alo.IsZero() || blo.IsZero() {
 		return ""
 	}
@@ -419,6 +420,6 @@ func disabledTransports(config map[string]string) (all []string) {
 }
 
 // allPredicted reports whether all results are predictions.
-func allPredicted(results []record.Result) bool {
-	return !slices.ContainsFunc(results, func(r record.Result) bool { return !r.IsPrediction() })
+func allPredicted(results []Sample) bool {
+	return !slices.ContainsFunc(results, func(r Sample) bool { return !r.IsPrediction() })
 }

@@ -108,7 +108,7 @@ func TestWhatVariesWithinASide(t *testing.T) {
 		"the first has a layout": {records{taking(1, asNCCL), taking(1)}, "[engine]"},
 		"the last has a layout":  {records{taking(1), taking(1, asNCCL)}, "[engine]"},
 	} {
-		expectListed(t, name, c.want, varyingWithinSide([]Side{{"a", records{taking(1)}}, {"b", c.results}, {"c", c.results}}))
+		expectListed(t, name, c.want, varyingWithinSide(inputsOf([]Side{{"a", records{taking(1)}}, {"b", c.results}, {"c", c.results}})))
 	}
 }
 
@@ -125,7 +125,7 @@ func TestCountOfConfounders(t *testing.T) {
 		"nor that of a third side":   {[]Differ{differ("X"), {What: "Y", Values: []string{"x", "x", "y"}}}, "-"},
 	} {
 		got := Comparison{Sides: make([]SideInfo, 2), Differ: c.differ}
-		got.warnOfConfounders([]Side{{"a", records{{}}}, {"b", records{{}}}})
+		got.warnOfConfounders(inputsOf([]Side{{"a", records{{}}}, {"b", records{{}}}}))
 		expectListed(t, name, c.want, numbersOf(got.Warnings...))
 	}
 }
@@ -152,7 +152,8 @@ func TestTimeBetweenSides(t *testing.T) {
 	} {
 		sides := []Side{{"a", records{taking(1, lasting(0, 10))}}, {"b", records{c.other}}}
 		for range 2 {
-			expectListed(t, name, c.want, timeBetween(sides[0].Results, sides[1].Results), mustCompare(t, sides, CompareOptions{}).sequential)
+			expectListed(t, name, c.want, timeBetween(samplesOf(sides[0].Results), samplesOf(sides[1].Results)),
+				mustCompare(t, sides, CompareOptions{}).sequential)
 			slices.Reverse(sides)
 		}
 	}
@@ -161,7 +162,7 @@ func TestTimeBetweenSides(t *testing.T) {
 func TestKnownSharedLaunches(t *testing.T) {
 	all := records{taking(1, asFailed, ofLaunch(2)), taking(1), taking(1, ofBytes(8)), taking(1, ofLaunch(1))}
 	others := records{taking(2), taking(1, ofRun("b")), taking(1, ofLaunch(3)), taking(1, ofBytes(4)), taking(1, lasting(1, 2))}
-	expectListed(t, "with itself, and with other launches", "2 0", sharedLaunches(all, all), sharedLaunches(all, others))
+	expectListed(t, "with itself, and with other launches", "2 0", sharedLaunches(samplesOf(all), samplesOf(all)), sharedLaunches(samplesOf(all), samplesOf(others)))
 }
 
 func TestOtherNamesOfTheHostsAreNoDifference(t *testing.T) {

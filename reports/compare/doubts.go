@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/record"
 	"busbw/reports/sizerange"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
@@ -71,9 +70,9 @@ func (c *Comparison) doubtOfTests(side int) *doubt {
 }
 
 // hasFewerRanks reports whether a variant ran a case on fewer ranks than the baseline, in all or in each group.
-func hasFewerRanks(variant, baseline []record.Result) bool {
-	hasRanks := func(r *record.Result) bool { return isMeasured(r) && r.Ranks > 0 }
-	mine, base := firstOf([][]record.Result{variant}, hasRanks), firstOf([][]record.Result{baseline}, hasRanks)
+func hasFewerRanks(variant, baseline []Sample) bool {
+	hasRanks := func(r *Sample) bool { return isMeasured(r) && r.Ranks > 0 }
+	mine, base := firstOf([][]Sample{variant}, hasRanks), firstOf([][]Sample{baseline}, hasRanks)
 	return mine != nil && base != nil && (mine.Ranks < base.Ranks || mine.TotalRanks() < base.TotalRanks())
 }
 

@@ -38,9 +38,9 @@ type coverage struct {
 	end         string
 }
 
-func newCoverage(results []record.Result, apart []string) *coverage {
+func newCoverage(results []Sample, apart []string) *coverage {
 	v := &coverage{apart: apart, largest: map[string]int64{}, ops: measuredOps(results)}
-	failed := slices.ContainsFunc(results, func(r record.Result) bool { return crashOf(&r) != "" || r.HasWrongData() })
+	failed := slices.ContainsFunc(results, func(r Sample) bool { return crashOf(&r) != "" || r.HasWrongData() })
 	for _, u := range runsOf(results, apart) {
 		for table, size := range u.largest {
 			v.largest[table] = max(v.largest[table], size)
@@ -56,7 +56,7 @@ func newCoverage(results []record.Result, apart []string) *coverage {
 	return v
 }
 
-func measuredOps(results []record.Result) map[string]bool {
+func measuredOps(results []Sample) map[string]bool {
 	ops := map[string]bool{}
 	for i := range results {
 		if isMeasured(&results[i]) {
@@ -67,7 +67,7 @@ func measuredOps(results []record.Result) map[string]bool {
 }
 
 // lost reports whether the side planned the case of r, or may have lost it to a crash or a cut.
-func (v *coverage) lost(r *record.Result) bool {
+func (v *coverage) lost(r *Sample) bool {
 	table := tableKey(r, v.apart)
 	_, began := v.largest[table]
 	failedSomewhere := v.endsEarly && v.short == nil // perftest and the imports of earlier releases do not say where
@@ -88,15 +88,15 @@ func (v *coverage) lost(r *record.Result) bool {
 
 // isRecovered reports whether r stands for an imported test that failed before its first row, and another launch ran it.
 // ops are the operations that its side measured.
-func isRecovered(r *record.Result, ops map[string]bool) bool {
+func isRecovered(r *Sample, ops map[string]bool) bool {
 	ranElsewhere := ops[r.Op] || r.Op == record.UnknownOp && len(ops) > 0
 	return r.IsImported() && hasError(r) && ranElsewhere
 }
 
 // isEarlyCrash reports whether a case has only such records on every side. They count as crashes, and are no case of their own.
-func isEarlyCrash(bySide [][]record.Result, ops []map[string]bool) bool {
+func isEarlyCrash(bySide [][]Sample, ops []map[string]bool) bool {
 	for side, results := range bySide {
-		if slices.ContainsFunc(results, func(r record.Result) bool { return !isRecovered(&r, ops[side]) }) {
+		if slices.ContainsFunc(results, func(r Sample) bool { return !isRecovered(&r, ops[side]) }) {
 			return false
 		}
 	}
@@ -120,17 +120,17 @@ func (v *coverage) addUnreached(g *gap) {
 }
 
 // missingRow returns the row of a case that a side lacks. r is another side's result.
-func missingRow(key string, r *record.Result, apart []string) Row {
+func missingRow(key string, r *Sample, apart []string) Row {
 	row := emptyRow(r, apart)
 	row.key = key
 	return row
 }
 
 // findGaps returns the gap of each side. Size 0 measures nothing, so it is never missed.
-func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []string) []gap {
+func findGaps(sides []Input, cases map[string][][]Sample, order, apart []string) []gap {
 	gaps := make([]gap, len(sides))
 	for side := range sides {
-		v, g := newCoverage(sides[side].Results, apart), &gaps[side]
+		v, g := newCoverage(sides[side].Samples, apart), &gaps[side]
 		for _, k := range order {
 			own, others := cases[k][side:side+1], cases[k][:1]
 			if side == 0 {
@@ -156,8 +156,8 @@ func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []s
 			g.aborted = nil // the lost cases name the same tests
 		}
 		if side > 0 {
-			g.crashes, g.excused = judgeCrashes(sides[0].Results, sides[side].Results, v.ops)
-			g.stops = judgeStops(sides[0].Results, sides[side].Results, v.ops)
+			g.crashes, g.excused = judgeCrashes(sides[0].Samples, sides[side].Samples, v.ops)
+			g.stops = judgeStops(sides[0].Samples, sides[side].Samples, v.ops)
 		}
 		if side > 0 || g.lost != nil { // a directory of earlier results may hold a run that was interrupted long ago
 			g.end = cmp.Or(g.crashes, g.excused, v.end)
@@ -166,10 +166,10 @@ func findGaps(sides []Side, cases map[string][][]record.Result, order, apart []s
 	return gaps
 }
 
-func hasError(r *record.Result) bool { return r.Error != "" }
+func hasError(r *Sample) bool { return r.Error != "" }
 
 // firstOf returns the first record of any side that matches, or nil.
-func firstOf(sides [][]record.Result, match func(*record.Result) bool) *record.Result {
+func firstOf(sides [][]Sample, match func(*Sample) bool) *Sample {
 	for _, results := range sides {
 		for i := range results {
 			if match(&results[i]) {

@@ -35,9 +35,9 @@ func TestPlannedSizes(t *testing.T) {
 		{record.Stated{MinBytes: 8, MaxBytes: 100}, "all_reduce", []int64{8, 100}, []int64{4, 104}},
 		{record.Stated{MinBytes: 1000, MaxBytes: 2000, StepFactor: 2}, "all_gather", []int64{896, 1920}, []int64{768, 1024}},
 	} {
-		u := run{first: &record.Result{Stated: &c.plan}}
+		u := run{first: sampleOf(&record.Result{Stated: &c.plan})}
 		for _, size := range slices.Concat(c.in, c.out) {
-			if got := u.plansSize(&record.Result{Op: c.op, Ranks: 8, Bytes: size, Count: size / 4}); got != slices.Contains(c.in, size) {
+			if got := u.plansSize(sampleOf(&record.Result{Op: c.op, Ranks: 8, Bytes: size, Count: size / 4})); got != slices.Contains(c.in, size) {
 				t.Errorf("%s of %d B in the plan %+v: %t", c.op, size, c.plan, got)
 			}
 		}

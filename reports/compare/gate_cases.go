@@ -54,7 +54,7 @@ func (c *Comparison) rowsWithGaps(side int) []Row {
 			rows = append(rows, r)
 		}
 	}
-	slices.SortStableFunc(rows, compareRows)
+	sortRows(rows)
 	return rows
 }
 

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
 
@@ -22,18 +21,18 @@ type History map[string]string
 // A past holds what a gate needs to know of a History.
 type past struct {
 	files History
-	first *Comparison                  // of the variants with each case's first launches
-	cases map[string][][]record.Result // of the rows of first, with all earlier launches
+	first *Comparison           // of the variants with each case's first launches
+	cases map[string][][]Sample // of the rows of first, with all earlier launches
 }
 
 // newPast compares the variants with the first launches of the baseline, on the same hosts if possible. It shares the records
 // of grouped, and does not change them.
-func newPast(sides []Side, grouped map[string][][]record.Result, order, apart []string, hostsVary bool, o CompareOptions) *past {
-	cases := make(map[string][][]record.Result, len(grouped))
+func newPast(sides []Input, grouped map[string][][]Sample, order, apart []string, hostsVary bool, o CompareOptions) *past {
+	cases := make(map[string][][]Sample, len(grouped))
 	for k, bySide := range grouped {
 		cases[k] = slices.Clone(bySide)
 	}
-	addFormerSettings(cases, order, apart, runAges(sides[0].Results))
+	addFormerSettings(cases, order, apart, runAges(sides[0].Samples))
 	hosts := matchHosts(cases, order, hostsVary, o.Gated)
 	p := &past{files: o.History, first: &Comparison{Margin: o.Margin}, cases: maps.Clone(hosts.cases)}
 	for _, k := range hosts.order {
@@ -42,7 +41,7 @@ func newPast(sides []Side, grouped map[string][][]record.Result, order, apart []
 		if variant == nil {
 			continue
 		}
-		hosts.cases[k] = slices.Concat([][]record.Result{earliest(all[0])}, all[1:])
+		hosts.cases[k] = slices.Concat([][]Sample{earliest(all[0])}, all[1:])
 		if row := hosts.newRow(k, apart, o); row.comparable() {
 			maps.Copy(row.With, emptyRow(variant, apart).With)
 			p.first.Rows = append(p.first.Rows, row)
@@ -53,7 +52,7 @@ func newPast(sides []Side, grouped map[string][][]record.Result, order, apart []
 }
 
 // runAges numbers the runs of results in their order.
-func runAges(results []record.Result) map[string]int {
+func runAges(results []Sample) map[string]int {
 	ages := map[string]int{}
 	for i := range slices.Backward(results) {
 		ages[results[i].Run] = i
@@ -63,9 +62,9 @@ func runAges(results []record.Result) map[string]int {
 
 // addFormerSettings adds to each case of the variants the launches of the settings that it replaced, such as an older version
 // of NCCL. Otherwise an upgrade would begin a new history.
-func addFormerSettings(cases map[string][][]record.Result, order, apart []string, ages map[string]int) {
+func addFormerSettings(cases map[string][][]Sample, order, apart []string, ages map[string]int) {
 	chosen := sliceutil.Filter(apart, func(d string) bool { return slices.Contains(chosenDimensions, d) })
-	anyRecord := func(*record.Result) bool { return true }
+	anyRecord := func(*Sample) bool { return true }
 	for _, keys := range sliceutil.GroupBy(order, func(k string) string { return rowKey(firstOf(cases[k], anyRecord), chosen) }) {
 		ends := newSettingEnds(cases, keys, apart, ages)
 		keys = sliceutil.Filter(keys, func(k string) bool { return len(cases[k][0]) > 0 })
@@ -76,7 +75,7 @@ func addFormerSettings(cases map[string][][]record.Result, order, apart []string
 					all = append(all, cases[other][0]...)
 				}
 			}
-			if byAge := func(a, b record.Result) int { return cmp.Compare(ages[a.Run], ages[b.Run]) }; !slices.IsSortedFunc(all, byAge) {
+			if byAge := func(a, b Sample) int { return cmp.Compare(ages[a.Run], ages[b.Run]) }; !slices.IsSortedFunc(all, byAge) {
 				all = slices.SortedStableFunc(slices.Values(all), byAge)
 			}
 			cases[k][0] = all
@@ -90,7 +89,7 @@ type settingValue struct{ name, value string }
 // settingEnds holds the age of the last run that had each value. The variants come after all runs of the baseline.
 type settingEnds map[settingValue]int
 
-func newSettingEnds(cases map[string][][]record.Result, keys, apart []string, ages map[string]int) settingEnds {
+func newSettingEnds(cases map[string][][]Sample, keys, apart []string, ages map[string]int) settingEnds {
 	ends := settingEnds{}
 	for _, k := range keys {
 		for side, results := range cases[k] {
@@ -112,7 +111,7 @@ func newSettingEnds(cases map[string][][]record.Result, keys, apart []string, ag
 
 // isReplaced reports whether all values in which old differs from current had ended when that began. One that is still
 // measured belongs to another test.
-func (ends settingEnds) isReplaced(old, current *record.Result, apart []string, began int) bool {
+func (ends settingEnds) isReplaced(old, current *Sample, apart []string, began int) bool {
 	return sliceutil.All(apart, func(d string) bool {
 		value := dimension(old, d)
 		return value == dimension(current, d) || ends[settingValue{d, value}] < began
@@ -120,9 +119,9 @@ func (ends settingEnds) isReplaced(old, current *record.Result, apart []string, 
 }
 
 // earliest returns the first launches of one case that have a speed.
-func earliest(results []record.Result) []record.Result {
+func earliest(results []Sample) []Sample {
 	launches := map[launchID]bool{}
-	return sliceutil.Filter(results, func(r record.Result) bool {
+	return sliceutil.Filter(results, func(r Sample) bool {
 		id := launchID{r.Run, r.Launch}
 		if len(launches) < firstLaunches && isMeasured(&r) && !r.IsPrediction() {
 			launches[id] = true
@@ -139,7 +138,7 @@ func (p *past) fasterFiles(slow []Row, by float64) []string {
 		isSlow[slow[i].caseName()] = true
 	}
 	for _, row := range sliceutil.Filter(p.first.Rows, func(r Row) bool { return isSlow[r.caseName()] }) {
-		for _, file := range sliceutil.GroupBy(p.cases[row.key][0], func(r record.Result) string { return p.files[r.Run] }) {
+		for _, file := range sliceutil.GroupBy(p.cases[row.key][0], func(r Sample) string { return p.files[r.Run] }) {
 			medians, means := newCell(file, row.byBusbw, CompareOptions{}), newMeansCell(file, row.byBusbw)
 			takesLonger := func(x Cell) bool {
 				return x.takesLongerThan(&medians, by) || x.means != nil && x.means.takesLongerThan(means, by)

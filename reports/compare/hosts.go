@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
@@ -18,7 +17,7 @@ const hostsDimension = "hosts"
 
 // byHosts is a set of cases whose records are matched by their hosts.
 type byHosts struct {
-	cases  map[string][][]record.Result
+	cases  map[string][][]Sample
 	order  []string
 	labels map[string]string // by case: the hosts in its title, unless it pools those of the variants
 
@@ -26,16 +25,16 @@ type byHosts struct {
 	gated  bool // see CompareOptions.Gated
 	pooled bool // some case has a side with several sets of hosts
 
-	inPools [][][]record.Result // by side: one case on hosts that the baseline has too, but with too few launches
+	inPools [][][]Sample // by side: one case on hosts that the baseline has too, but with too few launches
 }
 
 // matchHosts divides the cases in which a side has several sets of hosts. The cases must be separated by everything else that
 // varies, such as the number of nodes. If the hosts vary with such a thing, the titles name them too.
-func matchHosts(cases map[string][][]record.Result, order []string, hostsVary, gated bool) *byHosts {
+func matchHosts(cases map[string][][]Sample, order []string, hostsVary, gated bool) *byHosts {
 	if !hostsVary && !slices.ContainsFunc(order, func(k string) bool { return slices.ContainsFunc(cases[k], hasSeveralHostSets) }) {
 		return &byHosts{cases: cases, order: order}
 	}
-	m := &byHosts{cases: map[string][][]record.Result{}, labels: map[string]string{}, gated: gated}
+	m := &byHosts{cases: map[string][][]Sample{}, labels: map[string]string{}, gated: gated}
 	for _, k := range order {
 		m.tests += maxTests(cases[k])
 	}
@@ -46,7 +45,7 @@ func matchHosts(cases map[string][][]record.Result, order []string, hostsVary, g
 }
 
 // divide adds the rows of one case.
-func (m *byHosts) divide(key string, bySide [][]record.Result) {
+func (m *byHosts) divide(key string, bySide [][]Sample) {
 	base, variants := bySide[0], slices.Concat(bySide[1:]...)
 	switch {
 	case slices.ContainsFunc(bySide, hasTestPerHost), !m.gated && isSurvey(bySide):
@@ -59,7 +58,7 @@ func (m *byHosts) divide(key string, bySide [][]record.Result) {
 		return
 	}
 	isSpread := slices.ContainsFunc(bySide[1:], hasSeveralHostSets)
-	rest := make([][]record.Result, len(bySide))
+	rest := make([][]Sample, len(bySide))
 	for _, on := range hostGroups(bySide) {
 		mine := slices.Concat(on[1:]...)
 		launches, ownLaunches := fewestLaunches(on[1:]), countLaunches(on[0])
@@ -84,7 +83,7 @@ func (m *byHosts) divide(key string, bySide [][]record.Result) {
 }
 
 // addPool adds a row for the rest of the variants' launches, if there is any. If they are too few, it has all launches.
-func (m *byHosts) addPool(key string, rest, all [][]record.Result) {
+func (m *byHosts) addPool(key string, rest, all [][]Sample) {
 	if len(slices.Concat(rest...)) == 0 {
 		return
 	}
@@ -97,10 +96,10 @@ func (m *byHosts) addPool(key string, rest, all [][]record.Result) {
 	m.add(key, rest, "")
 }
 
-func (m *byHosts) add(key string, bySide [][]record.Result, hosts string) {
+func (m *byHosts) add(key string, bySide [][]Sample, hosts string) {
 	key += "\x00" + strconv.Itoa(len(m.order))
 	m.cases[key], m.labels[key], m.order = bySide, hosts, append(m.order, key)
-	isCompared := len(bySide[0]) > 0 && slices.ContainsFunc(bySide[1:], func(rs []record.Result) bool { return len(rs) > 0 })
+	isCompared := len(bySide[0]) > 0 && slices.ContainsFunc(bySide[1:], func(rs []Sample) bool { return len(rs) > 0 })
 	m.pooled = m.pooled || isCompared && slices.ContainsFunc(bySide, hasSeveralHostSets)
 }
 
@@ -118,8 +117,8 @@ func (m *byHosts) newRow(key string, apart []string, o CompareOptions) Row {
 }
 
 // comparePooled compares each pooled set of hosts with its own launches in the baseline, because a pool hides one that is slow.
-func (m *byHosts) comparePooled(sides []Side, apart []string, o CompareOptions) *Comparison {
-	c, own := &Comparison{Margin: o.Margin}, &byHosts{cases: map[string][][]record.Result{}, labels: map[string]string{}}
+func (m *byHosts) comparePooled(sides []Input, apart []string, o CompareOptions) *Comparison {
+	c, own := &Comparison{Margin: o.Margin}, &byHosts{cases: map[string][][]Sample{}, labels: map[string]string{}}
 	for _, on := range m.inPools {
 		own.add("", on, hostsOf(on[0]))
 	}
@@ -131,7 +130,7 @@ func (m *byHosts) comparePooled(sides []Side, apart []string, o CompareOptions) 
 }
 
 // withoutUnusedRuns returns the sides without the baseline's runs that no case has, because they were on other hosts.
-func (m *byHosts) withoutUnusedRuns(sides []Side) []Side {
+func (m *byHosts) withoutUnusedRuns(sides []Input) []Input {
 	if m.labels == nil {
 		return sides
 	}
@@ -142,7 +141,7 @@ func (m *byHosts) withoutUnusedRuns(sides []Side) []Side {
 		}
 	}
 	sides = slices.Clone(sides)
-	sides[0].Results = sliceutil.Filter(sides[0].Results, func(r record.Result) bool { return used[r.Run] })
+	sides[0].Samples = sliceutil.Filter(sides[0].Samples, func(r Sample) bool { return used[r.Run] })
 	return sides
 }
 
@@ -156,14 +155,14 @@ func (m *byHosts) poolingNote() string {
 }
 
 // hostSet is equal for records of the same hosts, in any order.
-func hostSet(r *record.Result) string {
+func hostSet(r *Sample) string {
 	return strings.Join(slices.Sorted(slices.Values(r.Hosts)), " ")
 }
 
 // hostsOf returns the title of records that have the same hosts.
-func hostsOf(results []record.Result) string { return dimension(&results[0], hostsDimension) }
+func hostsOf(results []Sample) string { return dimension(&results[0], hostsDimension) }
 
-func hasSeveralHostSets(results []record.Result) bool {
+func hasSeveralHostSets(results []Sample) bool {
 	for i := 1; i < len(results); i++ {
 		if a, b := &results[0], &results[i]; !slices.Equal(a.Hosts, b.Hosts) && hostSet(a) != hostSet(b) {
 			return true
@@ -173,14 +172,14 @@ func hasSeveralHostSets(results []record.Result) bool {
 }
 
 // hostGroups groups the records of one case by their hosts, then by side.
-func hostGroups(bySide [][]record.Result) (groups [][][]record.Result) {
+func hostGroups(bySide [][]Sample) (groups [][][]Sample) {
 	at := map[string]int{}
 	for side, results := range bySide {
 		for _, r := range results {
 			hosts := hostSet(&r)
 			if _, ok := at[hosts]; !ok {
 				at[hosts] = len(groups)
-				groups = append(groups, make([][]record.Result, len(bySide)))
+				groups = append(groups, make([][]Sample, len(bySide)))
 			}
 			groups[at[hosts]][side] = append(groups[at[hosts]][side], r)
 		}
@@ -190,20 +189,20 @@ func hostGroups(bySide [][]record.Result) (groups [][][]record.Result) {
 
 // hasTestPerHost reports whether one run measured a case on several sets of hosts, as an acceptance tests the devices of each
 // node. Those are different tests.
-func hasTestPerHost(results []record.Result) bool {
-	return slices.ContainsFunc(sliceutil.GroupBy(results, func(r record.Result) string { return r.Run }), hasSeveralHostSets)
+func hasTestPerHost(results []Sample) bool {
+	return slices.ContainsFunc(sliceutil.GroupBy(results, func(r Sample) string { return r.Run }), hasSeveralHostSets)
 }
 
 // isSurvey reports whether the sides went through the same hosts, with one launch on each. A pool would hide the one that changed.
-func isSurvey(bySide [][]record.Result) bool {
-	isOnceEach := func(on [][]record.Result) bool {
-		return len(on[0]) > 0 && sliceutil.All(on, func(rs []record.Result) bool { return countLaunches(rs) <= 1 })
+func isSurvey(bySide [][]Sample) bool {
+	isOnceEach := func(on [][]Sample) bool {
+		return len(on[0]) > 0 && sliceutil.All(on, func(rs []Sample) bool { return countLaunches(rs) <= 1 })
 	}
 	return slices.ContainsFunc(bySide[1:], hasSeveralHostSets) && sliceutil.All(hostGroups(bySide), isOnceEach)
 }
 
 // maxTests returns the most rows with a test that a case can give.
-func maxTests(bySide [][]record.Result) int {
+func maxTests(bySide [][]Sample) int {
 	if len(bySide[0]) == 0 {
 		return 0
 	}
@@ -220,7 +219,7 @@ func maxTests(bySide [][]record.Result) int {
 }
 
 // countLaunches returns the number of launches that have a speed.
-func countLaunches(results []record.Result) int {
+func countLaunches(results []Sample) int {
 	launches := map[launchID]bool{}
 	for i := range results {
 		if r := &results[i]; isMeasured(r) {
@@ -231,8 +230,8 @@ func countLaunches(results []record.Result) int {
 }
 
 // fewestLaunches returns the smallest countLaunches of the sides that have records, or 0.
-func fewestLaunches(bySide [][]record.Result) int {
-	present := sliceutil.Filter(bySide, func(rs []record.Result) bool { return len(rs) > 0 })
+func fewestLaunches(bySide [][]Sample) int {
+	present := sliceutil.Filter(bySide, func(rs []Sample) bool { return len(rs) > 0 })
 	if len(present) == 0 {
 		return 0
 	}

@@ -28,20 +28,31 @@ const (
 	maxHostlistLen = 48 // characters; a longer list becomes a count
 )
 
-// withSameNames returns the sides with one name for each node: that of the first side which has it.
-func withSameNames(sides []Side) []Side {
+// alignNames gives the sides one name for each node: that of the first side which has it.
+func alignNames(sides []Input) {
 	var runs [][]nodename.Node
 	for _, s := range sides {
-		runs = append(runs, record.NodesByRun(s.Results)...)
+		for _, run := range sliceutil.Runs(s.Samples, func(a, b Sample) bool { return a.Run == b.Run }) {
+			runs = append(runs, record.NodesOf(sliceutil.Map(run, Sample.record)))
+		}
 	}
 	names := nodename.Unify(runs...)
 	if len(names) == 0 {
-		return sides
+		return
 	}
-	return sliceutil.Map(sides, func(s Side) Side {
-		s.Results = sliceutil.Map(s.Results, func(r record.Result) record.Result { return record.Renamed(r, names) })
-		return s
-	})
+	for _, same := range sliceutil.GroupBy(allRecords(sides), func(r *Sample) *record.Result { return r.Result }) {
+		renamed := record.Renamed(*same[0].Result, names)
+		for _, r := range same {
+			r.Result = &renamed
+		}
+	}
+	for _, same := range sliceutil.Runs(allRecords(sides), func(a, b *Sample) bool { return slices.Equal(a.Hosts, b.Hosts) }) {
+		renamed := names.OfAll(same[0].Hosts)
+		for _, r := range same {
+			r.launchValues = new(*r.launchValues)
+			r.Hosts = renamed
+		}
+	}
 }
 
 // A nodeSet holds node names.
@@ -51,10 +62,10 @@ type nodeSet map[string]bool
 type itemValues map[string]nodeSet
 
 // inventoryOf returns what the launches of a side have recorded. An item has an entry for each launch, because a node may have changed.
-func inventoryOf(results []record.Result) (all record.Inventory) {
-	sameLaunch := func(a, b record.Result) bool { return a.Run == b.Run && a.Launch == b.Launch }
+func inventoryOf(results []Sample) (all record.Inventory) {
+	sameLaunch := func(a, b Sample) bool { return a.Run == b.Run && a.Launch == b.Launch }
 	for _, launch := range sliceutil.Runs(results, sameLaunch) {
-		all = append(all, record.NodeInventories{}.Inventory(launch)...)
+		all = append(all, record.NodeInventories{}.Inventory(sliceutil.Map(launch, Sample.record))...)
 	}
 	return all
 }

@@ -154,10 +154,10 @@ func TestJobIsComparedWithinAFactorOfFour(t *testing.T) {
 	for bytes, want := range map[int64]bool{1<<20 - 8: false, 1 << 20: true, 16 << 20: true, 16<<20 + 8: false} {
 		job := launchesAt("job", bytes, 30)[0]
 		job.Ranks = 2 // so that its busbw is its algbw
-		if nearest := nearestTest(&job, tests); (nearest != nil) != want {
+		if nearest := nearestTest(sampleOf(&job), samplesOf(tests)); (nearest != nil) != want {
 			t.Errorf("%d B: has a test: %t", bytes, !want)
 		}
-		scaled := rescaledTo(&job, &tests[0])
+		scaled := rescaledTo(sampleOf(&job), sampleOf(&tests[0]))
 		if busbw, _ := busbwAt(&scaled, scaled.Seconds[0]); !isAbout(&busbw, 30/1.75) {
 			t.Errorf("%d B: rescaled to a busbw of %g", bytes, busbw)
 		}
@@ -171,7 +171,7 @@ func TestThresholdsOfALateNode(t *testing.T) {
 		time, late float64
 	}{{"all_reduce", 5, 0.69, 0.31}, {"all_reduce", 5, 0.71, 0}, {"all_reduce", 4, 0.5, 0}, {"broadcast", 5, 0.5, 0}, {"reduce", 5, 0.5, 0}} {
 		r := record.Result{Op: c.op, Seconds: make([]float64, c.calls), RankP50: []float64{2, 2 * c.time}, RankNodes: []int{0, 1}}
-		if late := lateNodes(&r); !isAbout(new(late[1]), c.late) || late[0] != 0 {
+		if late := lateNodes(sampleOf(&r)); !isAbout(new(late[1]), c.late) || late[0] != 0 {
 			t.Errorf("%+v: %v", c, late)
 		}
 	}

@@ -88,16 +88,16 @@ type clues struct {
 	lostPath string // see carrierChange.lost
 }
 
-func findClues(sides []Side, side int, carriers []carrierChange) (found clues) {
-	causeOf := func(r *record.Result) string {
+func findClues(sides []Input, side int, carriers []carrierChange) (found clues) {
+	causeOf := func(r *Sample) string {
 		if r.Stated == nil {
 			return ""
 		}
 		return r.Stated.Cause
 	}
-	known := valuesOf(sides[0].Results, causeOf)
-	isNew := func(r *record.Result) bool { return causeOf(r) != "" && !slices.Contains(known, causeOf(r)) }
-	if r := firstOf([][]record.Result{sides[side].Results}, isNew); r != nil {
+	known := valuesOf(sides[0].Samples, causeOf)
+	isNew := func(r *Sample) bool { return causeOf(r) != "" && !slices.Contains(known, causeOf(r)) }
+	if r := firstOf([][]Sample{sides[side].Samples}, isNew); r != nil {
 		found.remedy = r.Stated.Remedy
 	}
 	if i := slices.IndexFunc(carriers, func(change carrierChange) bool { return change.lost != "" }); i >= 0 {

@@ -29,15 +29,15 @@ var loggedFacts = []struct {
 
 // findLoggedDifferences adds the differences that only NCCL's log shows. A side that does not show a fact differs
 // only from one where the fact is unusual.
-func (c *Comparison) findLoggedDifferences(sides []Side) {
+func (c *Comparison) findLoggedDifferences(sides []Input) {
 	for _, fact := range loggedFacts {
 		d := Differ{What: fact.what}
 		var known []string
 		unusual := false
 		for _, s := range sides {
 			var values []string
-			for i := range s.Results {
-				effective := s.Results[i].Effective
+			for i := range s.Samples {
+				effective := s.Samples[i].Effective
 				if v := effective[fact.key]; v != "" {
 					values = textfmt.AppendUnique(values, v)
 					unusual = unusual || fact.unusual(effective)

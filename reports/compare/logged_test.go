@@ -28,7 +28,7 @@ func TestALoggedDifferenceFollowsFromItsVariable(t *testing.T) {
 		"a provider is usual": {provider("efa"), provider(""), "", "[]"},
 	} {
 		got := Comparison{Differ: []Differ{{What: c.variable}}}
-		got.findLoggedDifferences([]Side{c.a, c.b})
+		got.findLoggedDifferences(inputsOf([]Side{c.a, c.b}))
 		expectListed(t, name, c.want, got.Differ[1:])
 	}
 }

@@ -21,7 +21,7 @@ const (
 )
 
 // timingOf returns what was timed for the mean of queued iterations on NCCL, and "" for any other result.
-func timingOf(r *record.Result) string {
+func timingOf(r *Sample) string {
 	isMean := r.Average != "" || r.IsOfNCCLTests()
 	switch {
 	case !isMean || !r.OnNCCL() || r.Mode != record.Pipelined || r.GraphLaunches > 0:
@@ -33,7 +33,7 @@ func timingOf(r *record.Result) string {
 }
 
 // layoutOf describes how the ranks of a node were run, or returns "" if that is unknown.
-func layoutOf(r *record.Result) string {
+func layoutOf(r *Sample) string {
 	switch {
 	case r.TotalRanks() == r.Nodes:
 		return "" // with one rank on each node, all are the same
@@ -44,7 +44,7 @@ func layoutOf(r *record.Result) string {
 }
 
 // hasMethod reports whether r was measured by busbw or nccl-tests, which have the same flags.
-func hasMethod(r *record.Result) bool {
+func hasMethod(r *Sample) bool {
 	return isMeasured(r) && !r.IsPrediction() && !r.LinkTest() && (!r.IsImported() || r.IsOfNCCLTests())
 }
 
@@ -63,7 +63,7 @@ func (m methodChange) text() string {
 type methodSample struct {
 	label         string
 	hasFixedCount bool // see runsWithFixedCount
-	*record.Result
+	*Sample
 }
 
 // A methodPair is one case of two sides: the one to measure again if their methods differ, and the one to follow.
@@ -73,7 +73,7 @@ type methodPair struct {
 }
 
 // methodPairs returns the cases that a variant shares with the baseline.
-func methodPairs(sides []Side, side int, cases map[string][][]record.Result, order []string) (pairs []methodPair) {
+func methodPairs(sides []Input, side int, cases map[string][][]Sample, order []string) (pairs []methodPair) {
 	fixed := map[int]map[string]bool{0: runsWithFixedCount(sides[0]), side: runsWithFixedCount(sides[side])}
 	sample := func(k string, side int) methodSample {
 		r := firstOf(cases[k][side:side+1], hasMethod)
@@ -81,7 +81,7 @@ func methodPairs(sides []Side, side int, cases map[string][][]record.Result, ord
 	}
 	for _, k := range order {
 		again, like := sample(k, side), sample(k, 0)
-		if like.Result == nil || again.Result == nil {
+		if like.Sample == nil || again.Sample == nil {
 			continue
 		}
 		if again.IsImported() && !like.IsImported() { // busbw can follow a log
@@ -93,7 +93,7 @@ func methodPairs(sides []Side, side int, cases map[string][][]record.Result, ord
 }
 
 // methodChanges returns the first difference in timing and the first in layout, in the cases that a variant shares with the baseline.
-func methodChanges(sides []Side, side int, cases map[string][][]record.Result, order []string) (all []methodChange) {
+func methodChanges(sides []Input, side int, cases map[string][][]Sample, order []string) (all []methodChange) {
 	both := textfmt.SanitizeCell(sides[side].Label) + " and " + textfmt.SanitizeCell(sides[0].Label)
 	pairs := methodPairs(sides, side, cases, order)
 	for _, aspect := range []struct {
@@ -111,7 +111,7 @@ func methodChanges(sides []Side, side int, cases map[string][][]record.Result, o
 }
 
 // markOtherMethods marks the cells of a variant that differ from the baseline's in timing or layout.
-func (c *Comparison) markOtherMethods(sides []Side, side int, cases map[string][][]record.Result) {
+func (c *Comparison) markOtherMethods(sides []Input, side int, cases map[string][][]Sample) {
 	differs := map[string]bool{}
 	for _, p := range methodPairs(sides, side, cases, sliceutil.Map(c.Rows, func(r Row) string { return r.key })) {
 		differs[p.key] = timingStep(p.again, p.like) != "" || layoutStep(p.again, p.like) != ""
@@ -145,7 +145,7 @@ func timingStep(again, like methodSample) string {
 	}
 	differs("-m", max(again.Aggregate, 1), max(like.Aggregate, 1), false)
 	differs("-G", again.GraphLaunches, like.GraphLaunches, like.GraphLaunches == 0)
-	switch has, needs := timingOf(again.Result), timingOf(like.Result); {
+	switch has, needs := timingOf(again.Sample), timingOf(like.Sample); {
 	case needs == timedEach && has != timedEach:
 		with = append(with, "-I 1")
 	case needs == timedAtEnds && has == timedEach:
@@ -162,7 +162,7 @@ func timingStep(again, like methodSample) string {
 
 // layoutStep says which flags give one side the layout of another, or returns "" if it has that.
 func layoutStep(again, like methodSample) string {
-	if has, needs := layoutOf(again.Result), layoutOf(like.Result); has == "" || needs == "" || has == needs {
+	if has, needs := layoutOf(again.Sample), layoutOf(like.Sample); has == "" || needs == "" || has == needs {
 		return ""
 	}
 	// busbw has a thread for each GPU, as jobs do, and a log may be its saved table.

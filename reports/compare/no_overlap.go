@@ -6,35 +6,34 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/record"
 	"busbw/reports/textfmt"
 )
 
 // noOverlapError returns the error of a comparison without rows.
-func (c *Comparison) noOverlapError(sides []Side, apart []string) error {
+func (c *Comparison) noOverlapError(sides []Input, apart []string) error {
 	for side := 1; side < len(sides); side++ {
 		if g := c.gap(side); g.lost != nil && g.end != "" {
 			return fmt.Errorf("%w: %s %w; it %s", ErrNothingInCommon, sides[side].Label, ErrLost, g.end)
 		}
 	}
-	if end := c.gap(0).end; end != "" && len(measuredOps(sides[0].Results)) == 0 {
+	if end := c.gap(0).end; end != "" && len(measuredOps(sides[0].Samples)) == 0 {
 		return fmt.Errorf("%w: %s %s", ErrNothingInCommon, sides[0].Label, end)
 	}
 	return fmt.Errorf("%w: %s", ErrNothingInCommon, explainNoOverlap(sides, apart))
 }
 
 // explainNoOverlap returns why the sides have no case in common.
-func explainNoOverlap(sides []Side, apart []string) string {
+func explainNoOverlap(sides []Input, apart []string) string {
 	var why []string
 	for _, d := range slices.Concat([]string{"op", "scope", "dtype", "size"}, apart) {
-		values := disjointValues(sides, func(r *record.Result) string { return caseField(r, d) })
+		values := disjointValues(sides, func(r *Sample) string { return caseField(r, d) })
 		if values == "" {
 			continue
 		}
 		if d == "scope" {
 			if ranks := disjointRanks(sides); ranks != "" {
 				why = append(why, "the test has "+ranks)
-				if !anySide(sides, func(r record.Result) bool { return r.Groups > 1 }) {
+				if !anySide(sides, func(r Sample) bool { return r.Groups > 1 }) {
 					continue // each scope is only a name for all ranks
 				}
 			}
@@ -48,12 +47,12 @@ func explainNoOverlap(sides []Side, apart []string) string {
 }
 
 // disjointRanks is disjointValues for the ranks and nodes that took part. It returns "" if some are unknown.
-func disjointRanks(sides []Side) string {
-	if anySide(sides, func(r record.Result) bool { return r.Ranks == 0 }) {
+func disjointRanks(sides []Input) string {
+	if anySide(sides, func(r Sample) bool { return r.Ranks == 0 }) {
 		return ""
 	}
-	lacksNodes := anySide(sides, func(r record.Result) bool { return r.Nodes == 0 })
-	return disjointValues(sides, func(r *record.Result) string {
+	lacksNodes := anySide(sides, func(r Sample) bool { return r.Nodes == 0 })
+	return disjointValues(sides, func(r *Sample) string {
 		ranks := textfmt.Count(r.TotalRanks(), "rank")
 		if lacksNodes {
 			return ranks
@@ -63,12 +62,12 @@ func disjointRanks(sides []Side) string {
 }
 
 // disjointValues returns a text such as "float in A and half in B", or "" if the baseline shares a value with a variant.
-func disjointValues(sides []Side, of func(*record.Result) string) string {
+func disjointValues(sides []Input, of func(*Sample) string) string {
 	const maxListed = 5
 	values := make([][]string, len(sides))
 	for i, s := range sides {
-		for j := range s.Results {
-			values[i] = textfmt.AppendUnique(values[i], cmp.Or(textfmt.SanitizeCell(of(&s.Results[j])), "unknown"))
+		for j := range s.Samples {
+			values[i] = textfmt.AppendUnique(values[i], cmp.Or(textfmt.SanitizeCell(of(&s.Samples[j])), "unknown"))
 		}
 	}
 	ofVariants := slices.Concat(values[1:]...)
@@ -85,7 +84,7 @@ func disjointValues(sides []Side, of func(*record.Result) string) string {
 	return strings.Join(parts, " and ")
 }
 
-func caseField(r *record.Result, d string) string {
+func caseField(r *Sample, d string) string {
 	switch d {
 	case "op":
 		return r.Op

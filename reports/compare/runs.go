@@ -12,22 +12,22 @@ import (
 
 // A run is what one test of nccl-tests or one busbw run planned and measured.
 type run struct {
-	first   *record.Result
+	first   *Sample
 	results int
 	cases   int              // that it has a record of
 	largest map[string]int64 // the largest size that it measured, by tableKey
 }
 
 // runsOf groups results by run, in their order. apart lists further dimensions that separate cases.
-func runsOf(results []record.Result, apart []string) (runs []run) {
-	for _, of := range sliceutil.GroupBy(sliceutil.Pointers(results), func(r *record.Result) string { return r.Run }) {
+func runsOf(results []Sample, apart []string) (runs []run) {
+	for _, of := range sliceutil.GroupBy(sliceutil.Pointers(results), func(r *Sample) string { return r.Run }) {
 		one := run{first: of[0], results: len(of), largest: map[string]int64{}}
 		cases := map[string]bool{}
 		for _, r := range of {
 			table := tableKey(r, apart)
 			cases[fmt.Sprint(table, r.Bytes)] = true
 			if isMeasured(r) {
-				one.largest[table] = max(one.largest[table], record.UnroundedBytes(r))
+				one.largest[table] = max(one.largest[table], record.UnroundedBytes(r.Result))
 			}
 		}
 		one.cases = len(cases)
@@ -36,15 +36,8 @@ func runsOf(results []record.Result, apart []string) (runs []run) {
 	return runs
 }
 
-// tableKey returns the same key for records that measure the same thing at any size.
-func tableKey(r *record.Result, apart []string) string {
-	unsized := *r
-	unsized.Bytes, unsized.Asked = 0, 0
-	return rowKey(&unsized, apart)
-}
-
 // isMeasured reports whether r has a speed.
-func isMeasured(r *record.Result) bool {
+func isMeasured(r *Sample) bool {
 	return r.Error == "" && (len(r.Seconds) > 0 && r.Seconds[0] > 0 || averageOnly(r) || r.IsPrediction())
 }
 
@@ -66,7 +59,7 @@ func (u *run) hasPlan() bool { return u.first.Stated != nil && u.first.Stated.Ma
 
 // plansSize reports whether an imported test that fell short should have measured the size of r. A cut test that does not
 // state its sizes may have planned any.
-func (u *run) plansSize(r *record.Result) bool {
+func (u *run) plansSize(r *Sample) bool {
 	if !u.hasPlan() {
 		return u.isCut()
 	}
@@ -105,7 +98,7 @@ func (u *run) plannedFrom(size int64) (planned int64, ok bool) {
 }
 
 // rounding returns the multiple to which nccl-tests rounds the size of r down: an element, or 16 bytes for each block.
-func rounding(r *record.Result) int64 {
+func rounding(r *Sample) int64 {
 	if op, err := schedule.ParseOp(r.Op); err == nil && op.Blocked() {
 		return 16 * int64(max(r.Ranks, 1))
 	}

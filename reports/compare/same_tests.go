@@ -12,23 +12,18 @@ import (
 // A log of nccl-tests and the run that reproduces it describe one test in different terms. The functions here change a record
 // only to meet one of another side.
 
-// withSameTerms returns the sides with one scope, reduction and size for each test.
-func withSameTerms(sides []Side) []Side {
-	sides = slices.Clone(sides)
-	for i := range sides {
-		sides[i].Results = slices.Clone(sides[i].Results)
-	}
+// alignTerms gives the sides one scope, reduction and size for each test.
+func alignTerms(sides []Input) {
 	alignScopes(sides)
 	fillScopes(sides)
 	alignReductions(sides)
 	alignSizes(sides)
-	return sides
 }
 
 // allRecords returns the records of all sides, for changing them.
-func allRecords(sides []Side) (all []*record.Result) {
+func allRecords(sides []Input) (all []*Sample) {
 	for _, s := range sides {
-		all = append(all, sliceutil.Pointers(s.Results)...)
+		all = append(all, sliceutil.Pointers(s.Samples)...)
 	}
 	return all
 }
@@ -39,12 +34,12 @@ type grouping struct {
 	nodes, groups, ranks int
 }
 
-func groupingOf(r *record.Result, scope string) grouping {
+func groupingOf(r *Sample, scope string) grouping {
 	return grouping{r.Op, scope, r.Nodes, max(r.Groups, 1), r.Ranks}
 }
 
 // spanOf returns the nodes of each group in scope global, or 0 if that is unknown or the groups differ.
-func spanOf(r *record.Result) int {
+func spanOf(r *Sample) int {
 	if r.Split == nil && r.Groups > 1 { // an imported split
 		span, _ := strconv.Atoi(r.Effective[record.GroupNodes])
 		return span
@@ -53,7 +48,7 @@ func spanOf(r *record.Result) int {
 }
 
 // narrowScope returns intra or cross for a record of scope global that has the groups of that scope, and otherwise "".
-func narrowScope(r *record.Result) string {
+func narrowScope(r *Sample) string {
 	switch span := spanOf(r); {
 	case r.Scope != record.GlobalScope || r.HasUnequalGroups():
 		return ""
@@ -67,82 +62,84 @@ func narrowScope(r *record.Result) string {
 
 // alignScopes renames scope global where another side has the same groups only as intra or cross. A side that has measured them
 // under both names keeps both.
-func alignScopes(sides []Side) {
-	has := sliceutil.Map(sides, func(s Side) map[grouping]bool {
+func alignScopes(sides []Input) {
+	has := sliceutil.Map(sides, func(s Input) map[grouping]bool {
 		all := map[grouping]bool{}
-		for i := range s.Results {
-			all[groupingOf(&s.Results[i], s.Results[i].Scope)] = true
+		for i := range s.Samples {
+			all[groupingOf(&s.Samples[i], s.Samples[i].Scope)] = true
 		}
 		return all
 	})
 	for side, s := range sides {
-		for _, r := range sliceutil.Pointers(s.Results) {
+		for _, r := range sliceutil.Pointers(s.Samples) {
 			global, narrow := groupingOf(r, record.GlobalScope), groupingOf(r, narrowScope(r))
 			hasOnlyNarrow := func(other map[grouping]bool) bool { return other[narrow] && !other[global] }
 			if narrow.scope != "" && !has[side][narrow] && slices.ContainsFunc(has, hasOnlyNarrow) {
-				r.Scope = narrow.scope
+				r.edit().Scope = narrow.scope
 			}
 		}
 	}
 }
 
 // fillScopes gives a log that does not list all its devices the scope of another side's only group of as many ranks.
-func fillScopes(sides []Side) {
+func fillScopes(sides []Input) {
 	type communicator struct {
 		op    string
 		ranks int
 	}
-	isUnplaced := func(r *record.Result) bool { return r.Scope == "" && r.IsOfNCCLTests() }
-	if sliceutil.All(sides, func(s Side) bool { return slices.ContainsFunc(sliceutil.Pointers(s.Results), isUnplaced) }) {
+	isUnplaced := func(r *Sample) bool { return r.Scope == "" && r.IsOfNCCLTests() }
+	if sliceutil.All(sides, func(s Input) bool { return slices.ContainsFunc(sliceutil.Pointers(s.Samples), isUnplaced) }) {
 		return // they match each other as they are
 	}
-	single := sliceutil.Filter(allRecords(sides), func(r *record.Result) bool { return r.Groups <= 1 && r.Ranks > 0 })
-	for _, alike := range sliceutil.GroupBy(single, func(r *record.Result) communicator { return communicator{r.Op, r.Ranks} }) {
-		placed := sliceutil.Filter(alike, (*record.Result).HasStandardScope)
-		known := sliceutil.Distinct(sliceutil.Map(placed, func(r *record.Result) grouping { return groupingOf(r, r.Scope) }))
+	single := sliceutil.Filter(allRecords(sides), func(r *Sample) bool { return r.Groups <= 1 && r.Ranks > 0 })
+	for _, alike := range sliceutil.GroupBy(single, func(r *Sample) communicator { return communicator{r.Op, r.Ranks} }) {
+		placed := sliceutil.Filter(alike, (*Sample).HasStandardScope)
+		known := sliceutil.Distinct(sliceutil.Map(placed, func(r *Sample) grouping { return groupingOf(r, r.Scope) }))
 		if len(known) != 1 {
 			continue
 		}
 		for _, r := range sliceutil.Filter(alike, isUnplaced) {
-			r.Scope = known[0].scope
+			r.edit().Scope = known[0].scope
 		}
 	}
 }
 
 // alignReductions drops the reduction of an operation that does not reduce, if some record has none. sendrecv_perf prints one.
-func alignReductions(sides []Side) {
-	for _, ofOp := range sliceutil.GroupBy(allRecords(sides), func(r *record.Result) string { return r.Op }) {
+func alignReductions(sides []Input) {
+	for _, ofOp := range sliceutil.GroupBy(allRecords(sides), func(r *Sample) string { return r.Op }) {
 		op, err := schedule.ParseOp(ofOp[0].Op)
-		if err != nil || op.Reduces() || !slices.ContainsFunc(ofOp, func(r *record.Result) bool { return r.Redop == "" && r.Dtype != "" }) {
+		if err != nil || op.Reduces() || !slices.ContainsFunc(ofOp, func(r *Sample) bool { return r.Redop == "" && r.Dtype != "" }) {
 			continue
 		}
 		for _, r := range ofOp {
-			r.Redop = ""
+			if r.Redop != "" {
+				r.edit().Redop = ""
+			}
 		}
 	}
 }
 
 // alignSizes gives an imported record the requested size of a run that moved as many bytes. A log shows only rounded sizes, and
 // 0 for all that are too small.
-func alignSizes(sides []Side) {
+func alignSizes(sides []Input) {
 	type buffer struct {
 		op, dtype string
 		ranks     int
 		bytes     int64
 	}
-	bufferOf := func(r *record.Result) buffer { return buffer{r.Op, r.Dtype, r.Ranks, r.Bytes} }
+	bufferOf := func(r *Sample) buffer { return buffer{r.Op, r.Dtype, r.Ranks, r.Bytes} }
 	all, asked := allRecords(sides), map[buffer]int64{}
 	for _, r := range all {
-		if r.Bytes == 0 {
-			r.Asked = 0
+		if r.Bytes == 0 && r.Asked != 0 {
+			r.edit().Asked = 0
 		}
 		if _, isKnown := asked[bufferOf(r)]; !isKnown && !r.IsImported() {
 			asked[bufferOf(r)] = r.RequestedBytes()
 		}
 	}
 	for _, r := range all {
-		if size := asked[bufferOf(r)]; size > 0 && r.IsImported() {
-			r.Asked = size
+		if size := asked[bufferOf(r)]; size > 0 && r.IsImported() && size != r.Asked {
+			r.edit().Asked = size
 		}
 	}
 }

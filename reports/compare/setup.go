@@ -42,29 +42,29 @@ func (s Setup) inventory() record.Inventory {
 	if s.Inventory != nil {
 		return record.RenamedInventory(s.Inventory, s.Names)
 	}
-	return record.RenamedInventory(inventoryOf(s.Results), s.Names)
+	return record.RenamedInventory(inventoryOf(samplesOf(s.Results)), s.Names)
 }
 
 // collectivesOn returns the collectives of one engine. Unlike the tests of devices, they record NCCL's variables.
-func (s Setup) collectivesOn(engine string) Side {
-	return Side{Results: sliceutil.Filter(s.Results, func(r record.Result) bool {
+func (s Setup) collectivesOn(engine string) Input {
+	return Input{Samples: sliceutil.Filter(samplesOf(s.Results), func(r Sample) bool {
 		return r.Engine == engine && r.Scope != record.DeviceScope && r.Scope != record.PairScope
 	})}
 }
 
 // addVariableDifferences adds the variables that differ between the results of one engine.
-func (c *Comparison) addVariableDifferences(a, b Side) {
-	if len(a.Results) == 0 || len(b.Results) == 0 {
+func (c *Comparison) addVariableDifferences(a, b Input) {
+	if len(a.Samples) == 0 || len(b.Samples) == 0 {
 		return
 	}
-	sides := []Side{a, b}
+	sides := []Input{a, b}
 	for _, name := range settingNames(sides) {
-		values := sliceutil.Map(sides, func(s Side) string {
-			all := sliceutil.Map(s.Results, func(r record.Result) string { return dimension(&r, name) })
+		values := sliceutil.Map(sides, func(s Input) string {
+			all := sliceutil.Map(s.Samples, func(r Sample) string { return dimension(&r, name) })
 			return strings.Join(slices.Compact(slices.Sorted(slices.Values(all))), ", ")
 		})
 		// The native engine records every variable that its release knows, set or not.
-		isUnknownToOne := a.Results[0].Engine == record.NativeEngine && slices.Contains(values, unset)
+		isUnknownToOne := a.Samples[0].Engine == record.NativeEngine && slices.Contains(values, unset)
 		if values[0] != values[1] && !isUnknownToOne && !c.differsIn(name) {
 			c.Differ = append(c.Differ, Differ{What: name, Values: values})
 		}

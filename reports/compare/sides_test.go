@@ -25,8 +25,8 @@ func TestKnownSidesOfSettings(t *testing.T) {
 		{[]Side{side("a", 1024, "ring"), side("b", 1024, "direct")}, "[]"},
 	} {
 		var got []any
-		for _, part := range splitBySetting(c.sides, []string{"algorithm"}) {
-			got = append(got, part.Label, len(part.Results))
+		for _, part := range splitBySetting(inputsOf(c.sides), []string{"algorithm"}) {
+			got = append(got, part.Label, len(part.Samples))
 		}
 		if fmt.Sprint(got) != c.want {
 			t.Errorf("sides and their results: %v, want %s", got, c.want)
@@ -65,7 +65,7 @@ func TestKnownRatesOfTestedNodes(t *testing.T) {
 		r := &tests[0]
 		r.Scope, r.Groups, r.Hosts, r.Seconds = record.IntraScope, nodes, []string{"a", "b"}[:nodes], []float64{1.75 * (1 << 20) / 40e9}
 		r.RankP50 = steadily(8*nodes, r.Seconds[0]/2)
-		if got := testedByNode(r, tests)["a"]; !isAbout(&got, want) {
+		if got := testedByNode(sampleOf(r), samplesOf(tests))["a"]; !isAbout(&got, want) {
 			t.Errorf("one of %d nodes: %g GB/s, want %g", nodes, got, want)
 		}
 	}

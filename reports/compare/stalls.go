@@ -50,13 +50,13 @@ func (l *MeanLoss) stallText(where string, median float64) string {
 }
 
 // newMeansCell is newCell for the launches' means. Quantiles and a log's median do not give a mean.
-func newMeansCell(rs []record.Result, byBusbw bool) *Cell {
-	rs = sliceutil.Filter(rs, func(r record.Result) bool {
+func newMeansCell(rs []Sample, byBusbw bool) *Cell {
+	rs = sliceutil.Filter(rs, func(r Sample) bool {
 		isOnlyMedian := r.Stated != nil && len(r.Seconds) <= 1 && r.Stated.Time == record.StatedMedian
 		return r.Thinned == 0 && !isOnlyMedian
 	})
 	for i := range rs {
-		rs[i].Average = record.AverageMax
+		rs[i].byMean = true
 	}
 	return new(newCell(rs, byBusbw, CompareOptions{}))
 }

@@ -17,8 +17,8 @@ import (
 // alignJobs makes the records of a job comparable with tests. A job has its own sizes, types and communicators. So
 // each record is mapped to the test of the same operation and scope with the nearest size, keeping the job's bus
 // bandwidth.
-func alignJobs(sides []Side) (out []Side, notes []string) {
-	if !anySide(sides, func(r record.Result) bool { return r.Source == record.FromTraining }) {
+func alignJobs(sides []Input) (out []Input, notes []string) {
+	if !anySide(sides, func(r Sample) bool { return r.Source == record.FromTraining }) {
 		return sides, nil
 	}
 	tests := testsOf(sides)
@@ -27,19 +27,19 @@ func alignJobs(sides []Side) (out []Side, notes []string) {
 	}
 	out = slices.Clone(sides)
 	for i, s := range sides {
-		if !slices.ContainsFunc(s.Results, func(r record.Result) bool { return r.Source == record.FromTraining }) {
+		if !slices.ContainsFunc(s.Samples, func(r Sample) bool { return r.Source == record.FromTraining }) {
 			continue
 		}
-		out[i].Results = nil
+		out[i].Samples = nil
 		lost := 0
-		for _, r := range s.Results {
+		for _, r := range s.Samples {
 			switch t := nearestTest(&r, tests); {
 			case r.Source != record.FromTraining:
-				out[i].Results = append(out[i].Results, r)
+				out[i].Samples = append(out[i].Samples, r)
 			case t == nil:
 				lost++
 			default:
-				out[i].Results = append(out[i].Results, rescaledTo(&r, t))
+				out[i].Samples = append(out[i].Samples, rescaledTo(&r, t))
 			}
 		}
 		notes = append(notes, fmt.Sprintf("%s is a job: "+
@@ -48,17 +48,17 @@ func alignJobs(sides []Side) (out []Side, notes []string) {
 			notes = append(notes, fmt.Sprintf(
 				"%s: %d of its cases have no test of the same operation and scope within a factor of 4 in size", s.Label, lost))
 		}
-		if len(out[i].Results) == 0 {
-			out[i].Results = s.Results // so that Compare reports nothing in common
+		if len(out[i].Samples) == 0 {
+			out[i].Samples = s.Samples // so that Compare reports nothing in common
 		}
 	}
 	return out, notes
 }
 
 // testsOf returns the measured records that are not from a job.
-func testsOf(sides []Side) (tests []record.Result) {
+func testsOf(sides []Input) (tests []Sample) {
 	for _, s := range sides {
-		for _, r := range s.Results {
+		for _, r := range s.Samples {
 			if r.Source != record.FromTraining && len(r.Seconds) > 0 && r.Error == "" {
 				tests = append(tests, r)
 			}
@@ -69,7 +69,7 @@ func testsOf(sides []Side) (tests []record.Result) {
 
 // nearestTest returns the test of the same operation and scope with the nearest size, preferring an equal rank
 // count. It returns nil if none is within a factor of 4.
-func nearestTest(r *record.Result, tests []record.Result) (best *record.Result) {
+func nearestTest(r *Sample, tests []Sample) (best *Sample) {
 	least := math.Inf(1)
 	for i := range tests {
 		t := &tests[i]
@@ -88,8 +88,8 @@ func nearestTest(r *record.Result, tests []record.Result) (best *record.Result) 
 }
 
 // rescaledTo returns r with the size and ranks of the test t, and with times that preserve its bus bandwidth.
-func rescaledTo(r *record.Result, t *record.Result) record.Result {
-	out := *t
+func rescaledTo(r *Sample, t *Sample) Sample {
+	out := t.record()
 	out.Run, out.Launch, out.Source, out.Time, out.Stated, out.Wrong, out.Notes = r.Run, r.Launch, r.Source, r.Time, r.Stated, nil, nil
 	scale := float64(t.Bytes) / float64(r.Bytes)
 	if op, err := schedule.ParseOp(r.Op); err == nil {
@@ -103,7 +103,7 @@ func rescaledTo(r *record.Result, t *record.Result) record.Result {
 	for i, s := range r.Seconds {
 		out.Seconds[i] = s * scale
 	}
-	return out
+	return newSample(&out)
 }
 
 // NodeRow compares a job's bandwidth on one node with the nearest test.
@@ -127,20 +127,20 @@ const (
 )
 
 // nodeRows returns the per-node rows of all jobs among the sides, by case, worst first.
-func nodeRows(sides []Side) (rows []NodeRow) {
+func nodeRows(sides []Input) (rows []NodeRow) {
 	for _, s := range sides {
-		if slices.ContainsFunc(s.Results, func(r record.Result) bool { return r.Source == record.FromTraining }) {
+		if slices.ContainsFunc(s.Samples, func(r Sample) bool { return r.Source == record.FromTraining }) {
 			rows = append(rows, jobRows(s, testsOf(sides))...)
 		}
 	}
 	return rows
 }
 
-func jobRows(job Side, tests []record.Result) (rows []NodeRow) {
-	tested := map[*record.Result]map[string]float64{}
+func jobRows(job Input, tests []Sample) (rows []NodeRow) {
+	tested := map[*Sample]map[string]float64{}
 	at := map[NodeRow]int{}
-	for i := range job.Results {
-		r := &job.Results[i]
+	for i := range job.Samples {
+		r := &job.Samples[i]
 		t := nearestTest(r, tests)
 		if r.Source != record.FromTraining || t == nil || len(r.Seconds) == 0 {
 			continue
@@ -156,7 +156,7 @@ func jobRows(job Side, tests []record.Result) (rows []NodeRow) {
 		late, spent := lateNodes(r), each*float64(len(r.Seconds))
 		for n, host := range r.Hosts {
 			can, own := tested[t][host]
-			k := NodeRow{Side: job.Label, Op: r.Op, Scope: r.Scope, Bytes: record.UnroundedBytes(t), Node: host,
+			k := NodeRow{Side: job.Label, Op: r.Op, Scope: r.Scope, Bytes: record.UnroundedBytes(t.Result), Node: host,
 				Tested: cmp.Or(can, tested[t][""]), Own: own}
 			if _, ok := at[k]; !ok {
 				at[k], rows = len(rows), append(rows, k)
@@ -175,8 +175,8 @@ func jobRows(job Side, tests []record.Result) (rows []NodeRow) {
 }
 
 // testedByNode returns each node's median busbw in the tests that match like. The key "" has the median of all.
-func testedByNode(like *record.Result, tests []record.Result) map[string]float64 {
-	kind := func(r *record.Result) string {
+func testedByNode(like *Sample, tests []Sample) map[string]float64 {
+	kind := func(r *Sample) string {
 		return fmt.Sprintln(caseKey(r), r.Ranks, r.Engine, r.Memory, r.RequestedAlgorithm(), r.Config)
 	}
 	rates := map[string][]float64{}
@@ -192,11 +192,10 @@ func testedByNode(like *record.Result, tests []record.Result) map[string]float64
 		if len(t.Hosts) == 0 {
 			rates[""] = append(rates[""], all)
 		}
-		apart := t.Scope == record.IntraScope && t.Groups > 1 && t.Groups == len(t.Hosts) && len(t.RankP50) == t.Groups*t.Ranks
 		for n, host := range t.Hosts {
 			own := all
-			if apart {
-				own, ok = busbwAt(t, slices.Max(t.RankP50[n*t.Ranks:(n+1)*t.Ranks]))
+			if t.nodeSeconds != nil {
+				own, ok = busbwAt(t, t.nodeSeconds[n])
 			}
 			if ok {
 				rates[host], rates[""] = append(rates[host], own), append(rates[""], own)
@@ -213,7 +212,7 @@ func testedByNode(like *record.Result, tests []record.Result) map[string]float64
 // lateNodes returns, by index in Hosts, the fraction of their time that other ranks wait for a node. The last rank
 // to arrive spends the least time in a collective. That does not hold for broadcast and reduce, where not all ranks
 // wait for all.
-func lateNodes(r *record.Result) map[int]float64 {
+func lateNodes(r *Sample) map[int]float64 {
 	rooted := r.Op == schedule.Broadcast.String() || r.Op == schedule.Reduce.String()
 	if rooted || len(r.Seconds) < minCalls || len(r.RankP50) == 0 || len(r.RankNodes) != len(r.RankP50) {
 		return nil

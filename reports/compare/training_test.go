@@ -10,6 +10,7 @@ import (
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/recordtest"
+	"busbw/reports/sliceutil"
 )
 
 // Of 300 nodes, n7 was as slow in its test as in the job, n200 is slow in the job only, and n299 was not tested.
@@ -52,7 +53,7 @@ func TestJobByNode(t *testing.T) {
 		}
 	}
 	sides[0].Results[0].Wrong = new(int64(1))
-	if rows := nodeRows(sides); len(rows) > 0 {
+	if rows := nodeRows(inputsOf(sides)); len(rows) > 0 {
 		t.Errorf("%d rows beside a test with wrong data", len(rows))
 	}
 }
@@ -61,11 +62,11 @@ func TestJobByNode(t *testing.T) {
 func TestLateNodes(t *testing.T) {
 	r := record.Result{Op: "all_reduce", Seconds: make([]float64, minCalls), RankP50: []float64{4, 1, 4, 1},
 		RankNodes: []int{0, 1, 0, 1}}
-	if got := lateNodes(&r); len(got) != 1 || got[1] != 0.75 {
+	if got := lateNodes(sampleOf(&r)); len(got) != 1 || got[1] != 0.75 {
 		t.Error(got)
 	}
 	r.Op = "broadcast"
-	if lateNodes(&r) != nil {
+	if lateNodes(sampleOf(&r)) != nil {
 		t.Error("a broadcast tells who is late")
 	}
 }
@@ -108,7 +109,7 @@ func TestKnownNearestTests(t *testing.T) {
 		"out of place":            {records{test(1, 200), test(2, 100, asInPlace)}, "1"},
 		"or else in place":        {records{test(1, 200, asInPlace), test(2, 100, asInPlace)}, "2"},
 	} {
-		expectListed(t, name, c.want, nearestTest(new(test(0, 100)), testsOf([]Side{{"a", c.tests}})).Seconds[0])
+		expectListed(t, name, c.want, nearestTest(sampleOf(new(test(0, 100))), testsOf(inputsOf([]Side{{"a", c.tests}}))).Seconds[0])
 	}
 }
 
@@ -124,16 +125,16 @@ func TestAJobTakesTheShapeOfItsTests(t *testing.T) {
 		"its own tests stay":  {records{lost, taking(3, ofBytes(64))}, "job 0 8 64 3", "1 4"},
 		"nothing in common":   {records{lost}, "job 0 8 8 9", "1 4"},
 	} {
-		sides, notes := alignJobs([]Side{{"a", records{taking(1, wrongIn(1))}}, {"b", recordtest.Modify(c.job, ofRun("job"))}})
+		sides, notes := alignJobs(inputsOf([]Side{{"a", records{taking(1, wrongIn(1))}}, {"b", recordtest.Modify(c.job, ofRun("job"))}}))
 		var got []any
-		for _, r := range sides[1].Results {
+		for _, r := range sides[1].Samples {
 			got = append(got, r.Run, r.Launch, r.Ranks, r.Bytes, r.Seconds[0])
 		}
 		expectListed(t, name, c.want, got...)
-		expectListed(t, name, c.lost+" false", numbersOf(notes...), record.HasWrongData(sides[1].Results))
+		expectListed(t, name, c.lost+" false", numbersOf(notes...), record.HasWrongData(sliceutil.Map(sides[1].Samples, Sample.record)))
 	}
 	test := taking(1, ofRanks(1))
-	expectListed(t, "a test of one rank, which keeps its own times", "[3] [1]", rescaledTo(new(taking(3)), &test).Seconds, test.Seconds)
+	expectListed(t, "a test of one rank, which keeps its own times", "[3] [1]", rescaledTo(sampleOf(new(taking(3))), sampleOf(&test)).Seconds, test.Seconds)
 }
 
 // Node b spends 10 s at 35 GB/s and 14 s at 5 GB/s: 420 GB in 24 s.
@@ -148,7 +149,7 @@ func TestKnownRowsOfNodes(t *testing.T) {
 		taking(2, asJob, ofHosts("a", "b"), late), taking(14, asJob, ofHosts("d", "b", "c")),
 	}}
 	want := []string{"b 17.5 50 true 0.35 0.5", "c 5 60 false 0.0833 0", "d 5 60 false 0.0833 0", "a 35 70 true 0.5 0"}
-	rows := nodeRows([]Side{tests, job})
+	rows := nodeRows(inputsOf([]Side{tests, job}))
 	if len(rows) != len(want) {
 		t.Fatalf("got %+v", rows)
 	}
@@ -180,7 +181,7 @@ func TestWhichTestsRateANode(t *testing.T) {
 			two(ofHosts(), func(r *record.Result) { r.Seconds[0] = 0 }), two(),
 		}, "20 16 18"},
 	} {
-		got := testedByNode(&c.tests[len(c.tests)-1], c.tests)
+		got := testedByNode(sampleOf(&c.tests[len(c.tests)-1]), samplesOf(c.tests))
 		expectListed(t, name, c.want, got["a"], got["b"], got[""])
 	}
 }
@@ -188,7 +189,7 @@ func TestWhichTestsRateANode(t *testing.T) {
 func TestLatenessNeedsTheTimesOfAllRanks(t *testing.T) {
 	for _, r := range (records{{}, {RankP50: []float64{1, 4, 4}, RankNodes: []int{0, 1}}}) {
 		r.Op, r.Seconds = "all_reduce", steadily(5, 4)
-		expectListed(t, "late nodes", "map[]", lateNodes(&r))
+		expectListed(t, "late nodes", "map[]", lateNodes(sampleOf(&r)))
 	}
 }
 

@@ -120,13 +120,14 @@ type Drift struct {
 // the smallest change that counts.
 func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error) {
 	t := &Tuning{Margin: margin}
-	var sides []Side
+	var sides []Input
 	for _, tr := range trials {
+		side := Input{tr.Name, samplesOf(tr.Results)}
 		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines, Unsafe: tr.Unsafe, caution: tr.Caution,
-			Cost: costOf(tr.Results), changed: changedVariables(trials[0].Results, tr.Results)})
-		sides = append(sides, Side{tr.Name, tr.Results})
+			Cost: costOf(side.Samples), changed: changedVariables(trials[0].Results, tr.Results)})
+		sides = append(sides, side)
 	}
-	sides = append(sides, Side{"A/A", twice})
+	sides = append(sides, Input{"A/A", samplesOf(twice)})
 	apart := slices.DeleteFunc(varyingWithinSide(sides), func(d string) bool { return slices.Contains(nodeDimensions, d) })
 	cases, order := groupByCase(sides, apart)
 	var rows []Row
@@ -142,7 +143,7 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	if len(rows) == 0 {
 		return nil, fmt.Errorf("the sweep has no result for %s", trials[0].Name)
 	}
-	slices.SortStableFunc(rows, compareRows)
+	sortRows(rows)
 	t.baseline = trials[0].Results
 	for i := range t.Settings {
 		t.inspectSetting(i, rows, cases, order)

@@ -30,7 +30,7 @@ func TestKnownScoresOfABand(t *testing.T) {
 		for _, busbw := range sides {
 			of = append(of, launchesAt("a", bytes, busbw...))
 		}
-		return newRow(of, nil, CompareOptions{})
+		return newRow(bySideOf(of), nil, CompareOptions{})
 	}
 	// The columns: the baseline, a variant whose second launch lacks a size, one without that size, a disqualified one, A/A.
 	rows := []Row{

@@ -11,7 +11,7 @@ import (
 )
 
 // findDrift tests whether the machine's speed changed during the sweep.
-func (t *Tuning) findDrift(rows []Row, sides []Side) {
+func (t *Tuning) findDrift(rows []Row, sides []Input) {
 	type launched struct {
 		at    time.Time
 		score float64
@@ -19,7 +19,7 @@ func (t *Tuning) findDrift(rows []Row, sides []Side) {
 	var all []launched
 	for side := range t.Settings {
 		began := map[launchID]time.Time{}
-		for _, r := range sides[side].Results {
+		for _, r := range sides[side].Samples {
 			l := launchID{r.Run, r.Launch}
 			if old, ok := began[l]; !ok || r.Time.Before(old) {
 				began[l] = r.Time

@@ -12,7 +12,7 @@ import (
 )
 
 // inspectSetting finds the effects of setting i, and whether it is disqualified.
-func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.Result, order []string) {
+func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]Sample, order []string) {
 	s := &t.Settings[i]
 	for j := range rows {
 		c := &rows[j].Cells[i]
@@ -39,7 +39,7 @@ func (t *Tuning) inspectSetting(i int, rows []Row, cases map[string][][]record.R
 		if base[0].Error != "" || mine[0].Error != "" { // a failed case reports nothing else
 			if base[0].Error == "" {
 				note("fails")
-			} else if mine[0].Error == "" && !slices.ContainsFunc(base, func(r record.Result) bool { return r.Error == "" }) {
+			} else if mine[0].Error == "" && !slices.ContainsFunc(base, func(r Sample) bool { return r.Error == "" }) {
 				note("runs where the baseline fails")
 			}
 			continue
@@ -77,7 +77,7 @@ func isLogged(name string) bool {
 
 // opaqueVariables returns the variables in which two results on NCCL differ and that NCCL read, except those whose
 // whole effect is the logged choice. NCCL_IB_QPS_PER_CONNECTION or NCCL_BUFFSIZE change only the speed.
-func opaqueVariables(base, mine *record.Result) (names []string) {
+func opaqueVariables(base, mine *Sample) (names []string) {
 	for _, name := range changedSettings(base.Config, mine.Config) {
 		isChoice := slices.Contains(choiceVariables, name) || slices.Contains(channelVariables, name)
 		if mine.OnNCCL() && !isChoice && base.Effective[name] != mine.Effective[name] {
@@ -89,7 +89,7 @@ func opaqueVariables(base, mine *record.Result) (names []string) {
 }
 
 // effects lists what the ranks report differently from the baseline.
-func effects(base, mine *record.Result) (all []string) {
+func effects(base, mine *Sample) (all []string) {
 	say := func(what, a, b string) {
 		if a != b {
 			all = append(all, fmt.Sprintf("%s %s → %s", what, cmp.Or(a, textfmt.None), cmp.Or(b, textfmt.None)))
@@ -99,7 +99,7 @@ func effects(base, mine *record.Result) (all []string) {
 	say("link", base.Link, mine.Link)
 	say("options", base.Variant(), mine.Variant())
 	if mine.OnNCCL() { // the library itself and its plugins' variables can change anything, and NCCL logs none of it
-		for _, k := range settingNames([]Side{{Results: []record.Result{*base, *mine}}}) {
+		for _, k := range settingNames([]Input{{Samples: []Sample{*base, *mine}}}) {
 			if !isLogged(k) && base.Config[k] != mine.Config[k] {
 				all = append(all, textfmt.SanitizeCell(k)+" differs, which NCCL's log cannot confirm")
 			}
@@ -118,7 +118,7 @@ func effects(base, mine *record.Result) (all []string) {
 		}
 		say(label, textfmt.SanitizeCell(base.Effective[k]), textfmt.SanitizeCell(mine.Effective[k]))
 	}
-	verbs := func(r *record.Result) string {
+	verbs := func(r *Sample) string {
 		if r.Verbs == nil {
 			return ""
 		}

@@ -37,7 +37,7 @@ func stallingRun(run string, stall float64) (results []record.Result) {
 
 // A comparison keeps few of the samples that it reads, and gives the same numbers as with all of them.
 func TestComparisonNeedsFewSamples(t *testing.T) {
-	var whole, read []compare.Side
+	var whole, read []compare.Input
 	for i, stall := range []float64{1, 20} {
 		s := compare.Side{Label: fmt.Sprint("run", i), Results: stallingRun(fmt.Sprint(i), stall)}
 		path := filepath.Join(t.TempDir(), s.Label+".jsonl")
@@ -46,14 +46,14 @@ func TestComparisonNeedsFewSamples(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if kept := len(side.Results[2].Seconds); kept > 3 {
+		if kept := len(side.Samples[2].Seconds); kept > 3 {
 			t.Errorf("%d samples are kept", kept)
 		}
-		whole, read = append(whole, s), append(read, side)
+		whole, read = append(whole, s.Input()), append(read, side)
 	}
-	render := func(sides []compare.Side) string {
+	render := func(sides []compare.Input) string {
 		var b bytes.Buffer
-		c, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
+		c, err := compare.Inputs(sides, compare.CompareOptions{Margin: 0.02})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,28 +96,16 @@ func TestGateNeedsFewSamples(t *testing.T) {
 	}
 	for stall, want := range map[float64]record.Verdict{1: record.Pass, 2: record.Fail, 20: record.Fail} {
 		today := compare.Side{Label: "today", Results: stallingRun("today", stall)}
-		gate := func(base compare.Side) compare.Gate {
-			c, err := compare.Compare([]compare.Side{base, today}, compare.CompareOptions{Margin: 0.02, Gated: true, History: history})
+		gate := func(base compare.Input) compare.Gate {
+			c, err := compare.Inputs([]compare.Input{base, today.Input()}, compare.CompareOptions{Margin: 0.02, Gated: true, History: history})
 			if err != nil {
 				t.Fatal(err)
 			}
 			return compare.ApplyGate(c, 0.05)
 		}
-		got, all := gate(read), gate(whole)
+		got, all := gate(read), gate(whole.Input())
 		if !reflect.DeepEqual(got, all) || got.Conclusion.Failed() != (want == record.Fail) {
 			t.Errorf("stalls of %g: got\n%+v\nwant %s and\n%+v", stall, got, want, all)
 		}
-	}
-}
-
-// The first sample identifies a launch that is on both sides, and the calls of a training job are counted.
-func TestCondenseKeepsWhatAComparisonReads(t *testing.T) {
-	results := stallingRun("run", 20)[2:3]
-	results = append(results, stallingRun("job", 20)[2])
-	results[1].Source = record.FromTraining
-	first := results[0].Seconds[0]
-	compare.Condense(results)
-	if test, job := results[0].Seconds, results[1].Seconds; len(test) > 3 || test[0] != first || len(job) != 100 {
-		t.Errorf("a test keeps %v, and a job %d of 100 samples", test, len(job))
 	}
 }

@@ -1,8 +1,11 @@
 package inputs
 
 import (
+	"io/fs"
 	"slices"
+	"time"
 
+	"busbw/reports/compare"
 	"busbw/reports/imports"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
@@ -40,26 +43,49 @@ func (f *File) Results() (results []record.Result, failure string) {
 	return results, failure
 }
 
-// launches returns the results of each file for a comparison, in which a job without a usable test counts too.
-func (s *Set) launches() (byFile [][]record.Result) {
-	var ends imports.Ends
-	for i := range s.Files {
-		f := &s.Files[i]
+// launches is what a comparison keeps of a file.
+type launches struct {
+	samples []compare.Sample
+	began   time.Time // zero if no record has a time
+}
+
+// readLaunches reads an argument of a comparison, in which a job without a usable test counts too.
+func readLaunches(path string, skip []fs.FileInfo) (*Set, error) {
+	var pool compare.Pool
+	set, err := Read([]string{path}, Options{Skip: skip, Take: func(f *File) {
 		results, failure := f.Results()
-		isListedLog := !f.Named && !f.Text.Own
 		lacksRanks := slices.ContainsFunc(results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" })
-		if failure != "" && (len(results) == 0 || isListedLog && lacksRanks) {
+		if failure != "" && (len(results) == 0 || f.isListedLog() && lacksRanks) {
 			results = []record.Result{failedLaunch(f.Path, failure)}
 		}
-		if f.Named || isListedLog {
+		if path == "-" {
+			for i := range results {
+				results[i].Planned = 0 // it may be a selection, made with jq
+			}
+		}
+		f.launches.began, _ = record.Period(f.Records)
+		f.launches.samples = pool.Samples(results)
+	}})
+	markFailedLogs(set.Files, &pool)
+	return set, err
+}
+
+func (f *File) isListedLog() bool { return !f.Named && !f.Text.Own }
+
+// markFailedLogs marks the samples of all files if a log failed, because that may lack whole tests.
+func markFailedLogs(files []File, pool *compare.Pool) {
+	var ends imports.Ends
+	for _, f := range files {
+		if f.Named || f.isListedLog() {
 			ends.Add(f.Text)
 		}
-		byFile = append(byFile, results)
 	}
-	for _, results := range byFile {
-		ends.MarkFailed(results) // a log that failed may lack whole tests
+	if ends.Failure(nil) == "" {
+		return
 	}
-	return byFile
+	for _, f := range files {
+		pool.Edit(f.launches.samples, ends.MarkFailed)
+	}
 }
 
 // markCrash charges the failure of a file, if any, to its last test, unless one of its tests already accounts for it.

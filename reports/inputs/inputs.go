@@ -40,7 +40,7 @@ type Options struct {
 	NewChecker      func() imports.Checker // for each log
 	OnlyLogs        bool                   // a directory stands for its logs, even if it has results files
 	Others          OtherReader
-	Reduce          func([]record.Result) // changes the records of each file before the next is read
+	Take            func(*File) // gets each file before the next is read, and its records are then dropped
 
 	// Store gets the records of each file, with its text. With it, records beyond the limits of memory are no error: it then gets them
 	// in parts, of which only the last has the text, and [Set.TooLarge] is set.
@@ -64,8 +64,10 @@ type File struct {
 	Records []record.Result
 	Beside  []conclusion.Acceptance // that has judged its records, unless the report is among the files
 
-	source textio.Source
-	err    error
+	source                 textio.Source
+	err                    error
+	hasNodes, hasWrongData bool     // some record
+	launches               launches // see readLaunches
 }
 
 // A Set is what the arguments of a command hold.
@@ -215,6 +217,10 @@ func (r *reader) readNamed(path string) error {
 
 // add adds a file to the set, and returns its error.
 func (r *reader) add(f File) error {
+	if f.Text != nil && r.Take != nil {
+		r.Take(&f)
+		f.Records = nil
+	}
 	if f.Text != nil {
 		r.set.Files = append(r.set.Files, f)
 	}
@@ -265,9 +271,8 @@ func (r *reader) collect(source textio.Source, budget *store.MemoryBudget, parse
 		clear(blocks[0])
 		r.spare = blocks[0][:0]
 	}
-	if r.Reduce != nil {
-		r.Reduce(f.Records)
-	}
+	f.hasNodes = slices.ContainsFunc(f.Records, func(r record.Result) bool { return r.Nodes > 0 })
+	f.hasWrongData = record.HasWrongData(f.Records)
 	if f.Text != nil && len(f.Text.Attachments.Accepted) > 0 && !r.hasReport {
 		r.hasReport = true
 	} else if f.Text != nil {

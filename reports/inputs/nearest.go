@@ -205,17 +205,15 @@ func (f *File) isLog() bool {
 // withoutExtracts leaves out the logs that do not list their nodes if others do, because those are mostly extracts. One that shows
 // a fault stays, unless the log of the same name shows one too.
 func (s *search) withoutExtracts(logs []File) []File {
-	hasNodes := func(f File) bool {
-		return f.Text.BadName != nil || slices.ContainsFunc(f.Records, func(r record.Result) bool { return r.Nodes > 0 })
-	}
-	isBad := func(f File) bool { return f.Text.Bad() || record.HasWrongData(f.Records) }
+	hasNodes := func(f File) bool { return f.Text.BadName != nil || f.hasNodes }
+	isBad := func(f File) bool { return f.Text.Bad() || f.hasWrongData }
 	stem := func(f File) string { return strings.TrimSuffix(f.Path, filepath.Ext(f.Path)) }
 	isReported := map[string]bool{} // for each log that lists its nodes
 	for _, f := range sliceutil.Filter(logs, hasNodes) {
 		isReported[stem(f)] = isReported[stem(f)] || isBad(f)
 	}
 	return sliceutil.Filter(logs, func(f File) bool {
-		isExtract := len(isReported) > 0 && len(f.Records) > 0 && !hasNodes(f) && (!isBad(f) || isReported[stem(f)])
+		isExtract := len(isReported) > 0 && f.Text.Records > 0 && !f.hasNodes && (!isBad(f) || isReported[stem(f)])
 		if isExtract {
 			s.omitted.addFiles("file", "without nodes", []string{f.Path})
 		}

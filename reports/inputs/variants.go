@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"busbw/reports/compare"
-	"busbw/reports/record"
+	"busbw/reports/sliceutil"
 	"busbw/reports/textfmt"
 )
 
@@ -21,14 +21,13 @@ import (
 var ErrRunNumber = errors.New("expected the number of a run in the file after #, from 1")
 
 // ReadVariant reads one argument of a comparison: FILE, FILE#N, DIR or "-", with an optional "label=" before it.
-func ReadVariant(arg string) (s compare.Side, warnings []string, err error) {
+func ReadVariant(arg string) (s compare.Input, warnings []string, err error) {
 	label, path := cutLabel(arg)
-	s.Label = cmp.Or(label, defaultLabel(path))
-	s.Results, warnings, err = readPath(path)
-	if err == nil && len(s.Results) == 0 {
+	samples, warnings, err := readPath(path)
+	if err == nil && len(samples) == 0 {
 		err = fmt.Errorf("%s: %w", path, ErrNoResults)
 	}
-	return s, warnings, err
+	return compare.Input{Label: cmp.Or(label, defaultLabel(path)), Samples: samples}, warnings, err
 }
 
 // cutLabel splits "label=PATH". The label is "" if arg exists or does not have that form.
@@ -53,18 +52,13 @@ func defaultLabel(path string) string {
 }
 
 // readPath reads FILE, FILE#N, DIR or "-".
-func readPath(path string) (results []record.Result, warnings []string, err error) {
+func readPath(path string) (results []compare.Sample, warnings []string, err error) {
 	file, n, err := cutRunNumber(path)
 	if err != nil {
 		return nil, nil, err
 	}
-	set, err := Read([]string{file}, Options{Reduce: compare.Condense})
-	all := slices.Concat(set.launches()...)
-	if file == "-" {
-		for i := range all {
-			all[i].Planned = 0 // it may be a selection, made with jq
-		}
-	}
+	set, err := readLaunches(file, nil)
+	all := slices.Concat(sliceutil.Map(set.Files, func(f File) []compare.Sample { return f.launches.samples })...)
 	if n == 0 {
 		return all, set.Warnings, err
 	}
@@ -92,7 +86,7 @@ func cutRunNumber(path string) (file string, n int, err error) {
 }
 
 // nthRun returns the results of the n-th run, counted from 1.
-func nthRun(all []record.Result, n int) (results []record.Result) {
+func nthRun(all []compare.Sample, n int) (results []compare.Sample) {
 	number := map[string]int{}
 	for _, r := range all {
 		if _, ok := number[r.Run]; !ok {
@@ -106,50 +100,40 @@ func nthRun(all []record.Result, n int) (results []record.Result) {
 }
 
 // ReadBaseline reads the files of a directory, the oldest first, except those that the arguments of the comparison name.
-func ReadBaseline(dir string, args []string) (s compare.Side, history compare.History, warnings []string, err error) {
-	o := Options{Reduce: compare.Condense}
+func ReadBaseline(dir string, args []string) (s compare.Input, history compare.History, warnings []string, err error) {
+	var skip []fs.FileInfo
 	for _, arg := range args {
 		_, path := cutLabel(arg)
 		if info, err := os.Stat(path); err == nil {
-			o.Skip = append(o.Skip, info)
+			skip = append(skip, info)
 		}
 	}
-	set, err := Read([]string{dir}, o)
-	type datedFile struct {
-		path    string
-		time    time.Time // of its first record, or of the file if no record has a time, as for results prune
-		results []record.Result
-	}
-	var files []datedFile
-	for i, results := range set.launches() {
-		f := &set.Files[i]
-		began, _ := record.Period(f.Records)
-		if began.IsZero() {
-			began = f.source.Changed
-		}
-		files = append(files, datedFile{path: f.Path, time: began, results: results})
-	}
-	slices.SortFunc(files, func(a, b datedFile) int {
-		return cmp.Or(a.time.Compare(b.time), textfmt.CompareNatural(a.path, b.path))
+	set, err := readLaunches(dir, skip)
+	// The age of a file is that of its first record, or of the file if no record has a time, as for results prune.
+	began := func(f *File) time.Time { return cmp.Or(f.launches.began, f.source.Changed) }
+	files := sliceutil.Pointers(set.Files)
+	slices.SortFunc(files, func(a, b *File) int {
+		return cmp.Or(began(a).Compare(began(b)), textfmt.CompareNatural(a.Path, b.Path))
 	})
-	s.Label, s.Results, history = "baseline", make([]record.Result, 0, len(set.Records)), compare.History{}
+	var samples []compare.Sample
+	history = compare.History{}
 	for _, f := range files {
-		for _, r := range f.results {
-			if other, taken := history[r.Run]; taken && other != f.path && r.IsImported() { // each night's log may have the same name
-				r.Run = f.path + ": " + r.Run
+		for _, r := range f.launches.samples {
+			if other, taken := history[r.Run]; taken && other != f.Path && r.IsImported() { // each night's log may have the same name
+				r.Run = f.Path + ": " + r.Run
 			}
-			s.Results, history[r.Run] = append(s.Results, r), f.path
+			samples, history[r.Run] = append(samples, r), f.Path
 		}
 	}
-	if err == nil && len(s.Results) == 0 {
+	if err == nil && len(samples) == 0 {
 		err = fmt.Errorf("%s: %w", dir, ErrNoResults)
 	}
-	return s, history, set.Warnings, err
+	return compare.Input{Label: "baseline", Samples: samples}, history, set.Warnings, err
 }
 
 // MakeLabelsUnique prefixes equal labels with as many directories as distinguish them, and numbers those that are
 // still equal. args holds the argument that each variant was read from.
-func MakeLabelsUnique(variants []compare.Side, args []string) {
+func MakeLabelsUnique(variants []compare.Input, args []string) {
 	byLabel := map[string][]int{}
 	for i, v := range variants {
 		byLabel[v.Label] = append(byLabel[v.Label], i)
@@ -170,7 +154,7 @@ func MakeLabelsUnique(variants []compare.Side, args []string) {
 }
 
 // prefixDirs prefixes the labels at the indexes with the fewest directories that make them all different, if any do.
-func prefixDirs(variants []compare.Side, args []string, indexes []int) {
+func prefixDirs(variants []compare.Input, args []string, indexes []int) {
 	dirs := make([][]string, len(indexes))
 	depth := 0
 	for k, i := range indexes {

@@ -16,9 +16,9 @@ func TestMakeLabelsUnique(t *testing.T) {
 		{[]string{"new=/a/log", "new=/b/log"}, []string{"new", "new"}, []string{"new", "new (2)"}},
 		{[]string{"/a/log.txt", "/b/run"}, []string{"log.txt", "run"}, []string{"log.txt", "run"}},
 	} {
-		var sides []compare.Side
+		var sides []compare.Input
 		for _, l := range c.labels {
-			sides = append(sides, compare.Side{Label: l})
+			sides = append(sides, compare.Input{Label: l})
 		}
 		MakeLabelsUnique(sides, c.from)
 		for i := range sides {

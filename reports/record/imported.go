@@ -38,7 +38,7 @@ func (r *Result) Iterations() int64 {
 	case r.EndsOnly, r.GraphLaunches > 0 && r.Stated == nil: // a sample covers all of them
 		return int64(r.Batch)
 	}
-	return int64(r.sampleCount())
+	return int64(len(r.Seconds))
 }
 
 // IsSummary reports whether m has one time for all iterations of a launch, as most imported logs and results with EndsOnly do.

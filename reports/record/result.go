@@ -143,8 +143,6 @@ type Result struct {
 	LoweredFrom int64  `json:"lowered_from,omitempty"` // the largest size asked for, in bytes, if the GPUs have too little memory for it
 
 	ErrorCause ErrorCause `json:"error_cause,omitzero"` // absent unless NCCL's warnings explain Error
-
-	condensed *condensed // see Condense
 }
 
 // PairPorts describes the ports or interfaces of the nodes in a pair test.

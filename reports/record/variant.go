@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/sliceutil"
+	"busbw/reports/stats"
 	"busbw/reports/textfmt"
 )
 
@@ -67,7 +69,12 @@ func (r *Result) VariantBeyondDefaults() string {
 
 // LaunchTime returns the time of one launch in seconds: the median of its iterations, or their mean with -a.
 // r must have samples.
-func (r *Result) LaunchTime() float64 { return LaunchTimeOf([]*Result{r}) }
+func (r *Result) LaunchTime() float64 {
+	if r.Average == "" {
+		return stats.Median(r.Seconds)
+	}
+	return sliceutil.Sum(r.Seconds) / float64(len(r.Seconds))
+}
 
 // averageTiming describes the time of a result that was measured with -a.
 func (r *Result) averageTiming() string {
