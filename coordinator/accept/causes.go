@@ -248,7 +248,7 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 		return cmp.Or(stats.Bit(a.ofSeveral)-stats.Bit(b.ofSeveral), compareVerdicts(a.weight(), b.weight()),
 			stats.Bit(a.isHint())-stats.Bit(b.isHint()), cmp.Compare(a.depth, b.depth), stats.Bit(a.isVague())-stats.Bit(b.isVague()))
 	})
-	byNode := map[string][]*fault{}
+	known := newFaultIndex()
 	var shared, likePeers []*fault
 	for _, p := range problems {
 		var f *fault
@@ -257,9 +257,9 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 			likePeers = append(likePeers, &fault{root: p, verdict: p.finding.Verdict})
 			continue
 		case p.ofSeveral:
-			f = cmp.Or(in.nodeFaultBehind(p, byNode, all), sharedFaultBehind(p, shared))
+			f = cmp.Or(in.nodeFaultBehind(p, known.byNode, all), sharedFaultBehind(p, shared))
 		default:
-			f = explanation(byNode[p.finding.Node], p, p.places)
+			f = explanation(known.candidates(p), p, p.places)
 		}
 		if f != nil {
 			f.add(p)
@@ -272,7 +272,8 @@ func (in *Input) findFaults(nodes []string, others ...[]record.Finding) (all []*
 		if p.ofSeveral {
 			shared = append(shared, f)
 		} else {
-			all, byNode[p.finding.Node] = append(all, f), append(byNode[p.finding.Node], f)
+			all = append(all, f)
+			known.add(f)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *fault) int { return position[a.root.finding.Node] - position[b.root.finding.Node] })

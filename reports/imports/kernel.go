@@ -12,11 +12,15 @@ import (
 // mayBeOfJob finds what a program may have printed with the same prefix, as cloud-init does on a console.
 var mayBeOfJob = lazyregexp.AnyWord("]: ", "ccl", "cuda", "mpi", "test", "_perf", "error", "fail", "fault")
 
+// drivers begin the messages of which a faulty GPU, NIC or slot logs thousands. Most have the word "error" or "fault".
+var drivers = []string{"NVRM: ", "nvidia 0", "nvidia-nvswitch", "amdgpu 0", "mlx5_core 0", "infiniband mlx", "pcieport 0"}
+
 // isKernelMessage reports whether a line is from the kernel's log, and says nothing about a job.
 func isKernelMessage(line []byte) bool {
 	message := cutKernelPrefix(line)
 	beginsWithLetter := len(message) > 0 && message[0]|0x20 >= 'a' && message[0]|0x20 <= 'z' // unlike the rows and headings of a test
-	return beginsWithLetter && !mayBeOfJob(string(message))
+	isOfDriver := func(name string) bool { return bytes.HasPrefix(message, []byte(name)) }
+	return slices.ContainsFunc(drivers, isOfDriver) || beginsWithLetter && !mayBeOfJob(string(message))
 }
 
 // IsKernelLog reports whether each line of a text has the form of the kernel's log. dmesg and journalctl indent the further lines

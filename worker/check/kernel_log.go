@@ -133,7 +133,8 @@ func checkKernelLog(s *snapshot) []record.Finding {
 
 // isOnlyAbout reports whether a line names devices, and only ones of a set.
 func isOnlyAbout(l logs.KernelLine, set map[string]bool) bool {
-	return len(l.Devices) > 0 && sliceutil.All(l.Devices, func(address string) bool { return set[address] })
+	devices := l.Devices()
+	return len(devices) > 0 && sliceutil.All(devices, func(address string) bool { return set[address] })
 }
 
 // historyOf returns the history of the lines of one finding. isOld is true if all are from before the test.
@@ -152,7 +153,7 @@ func (s *snapshot) historyOf(lines []logs.KernelLine, isOld bool) judge.History 
 			e := event{l.Reading, l.Code}
 			times[e], h.Harmless = append(times[e], lineTime(l.Text, s.first.at)), false
 		}
-		if question := fmt.Sprint(l.Reading, l.Devices); isSettled && !asked[question] {
+		if question := fmt.Sprint(l.Reading, l.Devices()); isSettled && !asked[question] {
 			h.Settled = s.settles(l)
 			isSettled, asked[question] = h.Settled != "", true
 		}

@@ -16,8 +16,9 @@ import (
 
 // settles returns the reading that shows the fault of a line to be over, or "".
 func (s *snapshot) settles(l logs.KernelLine) string {
+	devices := l.Devices()
 	holds := func(isGood func(address string) bool) bool {
-		return len(l.Devices) > 0 && sliceutil.All(l.Devices, isGood)
+		return len(devices) > 0 && sliceutil.All(devices, isGood)
 	}
 	switch r := l.Reading; {
 	case (r == logs.LinkUp || r == logs.LinkUpAfterUnplug) && holds(s.hasLink):
@@ -28,7 +29,7 @@ func (s *snapshot) settles(l logs.KernelLine) string {
 		return "the link and its devices work now"
 	case r == logs.NVLinksUp && s.areNVLinksUp():
 		return "all NVLinks are up now, and no action is due"
-	case r == logs.GPUStarted && (holds(s.gpuAnswers) || len(l.Devices) == 0 && s.allGPUsAnswer()):
+	case r == logs.GPUStarted && (holds(s.gpuAnswers) || len(devices) == 0 && s.allGPUsAnswer()):
 		return "the driver has started it since"
 	}
 	return ""
@@ -36,16 +37,17 @@ func (s *snapshot) settles(l logs.KernelLine) string {
 
 // isStateRead reports whether a line only describes a state that another check reads, or that of a device which is gone.
 func (s *snapshot) isStateRead(l logs.KernelLine) bool {
+	devices := l.Devices()
 	switch {
 	case l.Reading == logs.DriverVersions:
 		return s.allGPUsAnswer() && !slices.ContainsFunc(s.opts.Probes, func(p Probe) bool { return p.Obstacle == judge.CUDAFailed })
-	case len(l.Devices) == 0:
+	case len(devices) == 0:
 		return false
 	case l.Reading == logs.PortState:
-		return len(s.portsOf(l.Devices[0])) > 0
+		return len(s.portsOf(devices[0])) > 0
 	case l.Reading == logs.PCIeLinkState:
-		isRead := func(d judge.PCI) bool { return cardOf(d.Addr) == cardOf(l.Devices[0]) && d.Speed > 0 && d.Width > 0 }
-		return slices.ContainsFunc(s.pci, isRead) || len(s.pci) > 0 && !s.exists(path.Join(pciDir, l.Devices[0]))
+		isRead := func(d judge.PCI) bool { return cardOf(d.Addr) == cardOf(devices[0]) && d.Speed > 0 && d.Width > 0 }
+		return slices.ContainsFunc(s.pci, isRead) || len(s.pci) > 0 && !s.exists(path.Join(pciDir, devices[0]))
 	}
 	return false
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"busbw/reports/findingid"
+	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
 )
@@ -25,18 +26,22 @@ type Xid struct {
 	At      time.Time     // zero if unknown; only differences are meaningful
 }
 
+var saysNonfatal = lazyregexp.AnyWord("nonfatal", "non-fatal")
+
 // isNonfatal reports whether the driver marked the error as nonfatal. Each NVLink 5 code (Xid 144 to 150) has a
 // fatal and a nonfatal form.
 func (x Xid) isNonfatal() bool {
-	l := strings.ToLower(x.Line)
-	return strings.Contains(l, "nonfatal") || strings.Contains(l, "non-fatal")
+	return saysNonfatal(x.Line)
 }
 
 // recovery returns the action that an Xid 154 requests, or "": "… changed from 0x0 (None) to 0x2 (Node Reboot Required)".
 func (x Xid) recovery() record.Recovery {
+	if x.Code != 154 {
+		return ""
+	}
 	var number uint64
 	_, to, _ := strings.Cut(x.Line, " to 0x")
-	if n, _ := fmt.Sscanf(to, "%x", &number); n != 1 || x.Code != 154 {
+	if n, _ := fmt.Sscanf(to, "%x", &number); n != 1 {
 		return ""
 	}
 	return record.RecoveryOf(number)
@@ -80,21 +85,21 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 	}
 	alike, shown := map[key][]Xid{}, map[key]bool{}
 	requests := map[string]Xid{} // the last of each GPU, which replaces the earlier ones
+	var order []key
 	var out []record.Finding
 	for _, x := range log {
 		if x.recovery() != "" {
 			requests[x.PCI] = x
 		}
 		k := key{x.PCI, x.Code, x.isNonfatal()}
+		if alike[k] == nil {
+			order = append(order, k)
+		}
 		alike[k] = append(alike[k], x)
 		shown[key{pci: x.PCI, code: x.Code}] = true
 	}
-	for _, x := range log {
-		k := key{x.PCI, x.Code, x.isNonfatal()}
-		n := len(alike[k])
-		if n == 0 {
-			continue
-		}
+	for _, k := range order {
+		x, n := alike[k][0], len(alike[k])
 		g := record.Finding{ID: findingid.GPUXid, Node: node, Subject: "GPU " + cmp.Or(x.PCI, "at an unknown address"),
 			Device: record.Device{PCI: x.PCI}, Verdict: record.Warn, Want: "no Xid",
 			Got: fmt.Sprintf("Xid %d × %d: unknown code", x.Code, n), Remedy: "look it up in NVIDIA's Xid catalog",
@@ -124,7 +129,6 @@ func Xids(log []Xid, node string, from Origin) []record.Finding {
 			alike[k] = []Xid{last}
 		}
 		historyOf(alike[k]).Judge(&g)
-		delete(alike, k)
 		out = append(out, g)
 	}
 	return out

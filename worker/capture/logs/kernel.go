@@ -157,27 +157,32 @@ type KernelFinding struct {
 type KernelLine struct {
 	Text    string // shortened
 	Reading Reading
-	Code    string   // of an SXid
-	Devices []string // the PCI addresses that it is about
+	Code    string // of an SXid
+	whole   string
 }
 
 func newKernelLine(line string, r Reading) KernelLine {
-	maxDevices := 2 // a root port, and the source of its error
-	if r == PCIeLinkState {
-		maxDevices = 1 // the second only limits the first
-	}
-	l := KernelLine{Text: section.Shorten(line), Reading: r}
-	for _, m := range pciAddress.FindAllStringSubmatch(line, maxDevices) {
-		l.Devices = append(l.Devices, strings.ToLower(m[0]))
-	}
-	// A root port only reports the error of the source that it names. Of multiple errors it names only the first source.
-	if len(l.Devices) == 2 && strings.Contains(line, " received") && !strings.Contains(line, "Multiple") {
-		l.Devices = l.Devices[1:]
-	}
+	l := KernelLine{Text: section.Shorten(line), Reading: r, whole: line}
 	if m := sxidCode.FindStringSubmatch(line); m != nil {
 		l.Code = m[1]
 	}
 	return l
+}
+
+// Devices returns the PCI addresses that the line is about.
+func (l KernelLine) Devices() (all []string) {
+	maxDevices := 2 // a root port, and the source of its error
+	if l.Reading == PCIeLinkState {
+		maxDevices = 1 // the second only limits the first
+	}
+	for _, m := range pciAddress.FindAllStringSubmatch(l.whole, maxDevices) {
+		all = append(all, strings.ToLower(m[0]))
+	}
+	// A root port only reports the error of the source that it names. Of multiple errors it names only the first source.
+	if len(all) == 2 && strings.Contains(l.whole, " received") && !strings.Contains(l.whole, "Multiple") {
+		return all[1:]
+	}
+	return all
 }
 
 // ParseKernel returns the Xids of a kernel log, which are not judged yet, and the findings about its other lines.
@@ -271,9 +276,14 @@ func CheckSyslog(s section.Section) (out []record.Finding) {
 	}
 	hosts, host := []string{""}, ""
 	by := map[string][]string{}
+	var header string // of host, without the time
 	for _, l := range s.Lines {
+		if host != "" && strings.Contains(l, header) { // spares most lines the pattern
+			by[host] = append(by[host], l)
+			continue
+		}
 		if m := syslogHost.FindStringSubmatch(l); m != nil && m[1] != "localhost" {
-			host = m[1]
+			host, header = m[1], m[0][strings.IndexByte(m[0], ' '):]
 			if by[host] == nil {
 				hosts = append(hosts, host)
 			}
