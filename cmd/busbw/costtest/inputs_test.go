@@ -9,6 +9,8 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -24,12 +26,17 @@ var (
 	nodeLogs    = input{"nodes", "logs", 100, (*generator).nodeLogs}
 	pairLogs    = input{"pairs", "logs", 100, (*generator).pairLogs}
 	seriesLogs  = input{"series", "logs", 3, (*generator).seriesLogs}
-	nights      = input{"nights", "nights", 6, func(g *generator, path string, n int) { g.nights(path, n, 5000) }}
-	longNights  = input{"long", "iterations", 2000, func(g *generator, path string, n int) { g.nights(path, 6, n) }}
-	shortNights = input{"short", "nights", 90, func(g *generator, path string, n int) { g.nights(path, n, 20) }}
+	nights      = input{"nights", "nights", 6, func(g *generator, path string, n int) { g.nights(path, n, 5000, 2) }}
+	longNights  = input{"long", "iterations", 2000, func(g *generator, path string, n int) { g.nights(path, 6, n, 2) }}
+	shortNights = input{"short", "nights", 90, func(g *generator, path string, n int) { g.nights(path, n, 20, 2) }}
+	wideNights  = input{"wide", "nights", 30, func(g *generator, path string, n int) { g.nights(path, n, 20, 128) }}
 	pairTable   = input{"table", "pairs", 20_000, (*generator).pairTable}
-	kernelLog   = input{"dmesg", "lines", 30_000, func(g *generator, path string, n int) { g.kernelLog(path, n, uptime) }}
-	journal     = input{"journal", "lines", 30_000, func(g *generator, path string, n int) { g.kernelLog(path, n, syslogHeader) }}
+	kernelLog   = input{"dmesg", "lines", 30_000, func(g *generator, path string, n int) { g.kernelLog(path, n, uptime, g.containerLine) }}
+	journal     = input{"journal", "lines", 30_000, func(g *generator, path string, n int) { g.kernelLog(path, n, syslogHeader, g.containerLine) }}
+	xidStorm    = input{"xid", "lines", 30_000, func(g *generator, path string, n int) { g.kernelLog(path, n, uptime, g.xidLine) }}
+	aerStorm    = input{"aer", "lines", 30_000, func(g *generator, path string, n int) { g.kernelLog(path, n, syslogHeader, aerLines(16)) }}
+	aerDevices  = input{"devices", "lines", 4000, func(g *generator, path string, n int) { g.kernelLog(path, n, uptime, aerLines(n)) }}
+	nicStorm    = input{"mlx5", "lines", 30_000, func(g *generator, path string, n int) { g.kernelLog(path, n, date, g.nicLine) }}
 	jobLog      = input{"job", "calls", 25_000, (*generator).jobLog}
 	cluster     = input{"cluster", "nodes", 160, func(*generator, string, int) {}}
 )
@@ -120,24 +127,28 @@ func (g *generator) testLog(path string, nodes []int, peakGBps float64) {
 }
 
 // nights writes a directory of nightly runs, and a slower one beside it.
-func (g *generator) nights(dir string, n, iterations int) {
+func (g *generator) nights(dir string, n, iterations, nodes int) {
 	for day := range n {
-		g.night(filepath.Join(dir, fmt.Sprintf("%04d.jsonl", day)), day, iterations, 1)
+		g.night(filepath.Join(dir, fmt.Sprintf("%04d.jsonl", day)), day, iterations, nodes, 1)
 	}
-	g.night(dir+".jsonl", n, iterations, 1.3)
+	g.night(dir+".jsonl", n, iterations, nodes, 1.3)
 }
 
-// night writes the records of busbw run --launches 6 with eight sizes.
-func (g *generator) night(path string, day, iterations int, slowdown float64) {
+// night writes the records of busbw run --launches 6 with eight sizes. A scheduler picks other nodes each night, unless there are two.
+func (g *generator) night(path string, day, iterations, nodes int, slowdown float64) {
 	const launches, sizes = 6, 8
 	began := time.Date(2025, 1, 1+day, 2, 0, 0, 0, time.UTC).Format(time.RFC3339)
+	var hosts []string
+	for i := range nodes {
+		hosts = append(hosts, strconv.Quote(host(i+day%(nodes-1))))
+	}
 	g.file(path, func(w io.Writer) {
 		for i := range launches * sizes {
 			bytes := 8 << (i % sizes * 3)
 			fmt.Fprintf(w, `{"format":1,"time":%q,"run":"%08x","launch":%d,"verb":"run","planned":%d,"op":"all_reduce","algorithm":"ring",`+
-				`"engine":"native","scope":"global","link":"tcp","memory":"host","dtype":"float","redop":"sum","ranks":2,"nodes":2,"groups":1,`+
-				`"bytes":%d,"count":%d,"mode":"barrier","aggregate":1,"warmup":20,"settled":true,"hosts":["gpu0000","gpu0001"],"seconds":`,
-				began, day+1, i/sizes, launches*sizes, bytes, bytes/4)
+				`"engine":"native","scope":"global","link":"tcp","memory":"host","dtype":"float","redop":"sum","ranks":%d,"nodes":%d,"groups":1,`+
+				`"bytes":%d,"count":%d,"mode":"barrier","aggregate":1,"warmup":20,"settled":true,"hosts":[%s],"seconds":`,
+				began, day+1, i/sizes, launches*sizes, nodes, nodes, bytes, bytes/4, strings.Join(hosts, ","))
 			ns, separator := (20e3+float64(bytes)/400)*slowdown*g.noise(0.01), "["
 			for range iterations {
 				fmt.Fprintf(w, "%s%de-9", separator, int64(ns*g.noise(0.02)))
@@ -166,8 +177,13 @@ func syslogHeader(seconds float64) string {
 	return time.Unix(int64(seconds), 0).UTC().Format(time.Stamp) + " gpu0000 kernel: "
 }
 
-// kernelLog writes the log of a node that starts many containers. Its last line is a fault.
-func (g *generator) kernelLog(path string, n int, prefix func(seconds float64) string) {
+// date is the prefix of dmesg -T.
+func date(seconds float64) string {
+	return "[" + time.Unix(int64(seconds), 0).UTC().Format(time.ANSIC) + "] "
+}
+
+// kernelLog writes the log of a node, with n lines that message returns. Its last line is a fault.
+func (g *generator) kernelLog(path string, n int, prefix func(seconds float64) string, message func(i int) string) {
 	atBoot := []string{
 		"Linux version 6.8.0-45-generic (buildd@build) #45-Ubuntu SMP",
 		"Command line: BOOT_IMAGE=/boot/vmlinuz-6.8.0-45-generic ro iommu=pt",
@@ -180,22 +196,59 @@ func (g *generator) kernelLog(path string, n int, prefix func(seconds float64) s
 		"NVRM: loading NVIDIA UNIX Open Kernel Module for x86_64  570.86.15",
 		"[drm] [nvidia-drm] [GPU ID 0x00001800] Loading driver",
 	}
-	repeated := []string{
-		`audit: type=1400 audit(1700000000.%[1]d:%[1]d): apparmor="STATUS" operation="profile_replace" pid=%[1]d comm="apparmor_parser"`,
-		"cni0: port 3(veth%x) entered forwarding state",
-		"device veth%x entered promiscuous mode",
-		"IPv6: ADDRCONF(NETDEV_CHANGE): cali%x: link becomes ready",
-		"eth0: renamed from veth%x",
-	}
 	g.file(path, func(w io.Writer) {
 		for _, line := range atBoot {
 			fmt.Fprintln(w, prefix(0)+line)
 		}
 		for i := range n {
-			fmt.Fprintln(w, prefix(10+0.37*float64(i))+fmt.Sprintf(repeated[g.random.IntN(len(repeated))], i))
+			fmt.Fprintln(w, prefix(10+0.37*float64(i))+message(i))
 		}
 		fmt.Fprintln(w, prefix(10+0.37*float64(n))+"NVRM: Xid (PCI:0000:9d:00): 74, pid=1, NVLink: fatal error detected on link 6")
 	})
+}
+
+func (g *generator) oneOf(formats ...string) string { return formats[g.random.IntN(len(formats))] }
+
+// containerLine is from a node that starts many containers.
+func (g *generator) containerLine(i int) string {
+	return fmt.Sprintf(g.oneOf(
+		`audit: type=1400 audit(1700000000.%[1]d:%[1]d): apparmor="STATUS" operation="profile_replace" pid=%[1]d comm="apparmor_parser"`,
+		"cni0: port 3(veth%x) entered forwarding state",
+		"device veth%x entered promiscuous mode",
+		"IPv6: ADDRCONF(NETDEV_CHANGE): cali%x: link becomes ready",
+		"eth0: renamed from veth%x",
+	), i)
+}
+
+func (g *generator) xidLine(i int) string {
+	return fmt.Sprintf("NVRM: Xid (PCI:0000:%x:00): "+g.oneOf(
+		"13, pid=%d, name=python3, Graphics SM Warp Exception on (GPC 1, TPC 4, SM 0): Out Of Range Address",
+		"31, pid=%d, name=python3, Ch 00000008, intr 00000000. MMU Fault: ENGINE GRAPHICS GPCCLIENT_T1_0 faulted @ 0x7f21_%05[2]x000",
+		"45, pid=%d, name=python3, Ch 0000001a",
+		"74, pid=%d, NVLink: fatal error detected on link 6",
+	), 0x18+g.random.IntN(8)*0x10, i)
+}
+
+func (g *generator) nicLine(i int) string {
+	return fmt.Sprintf("mlx5_core 0000:%x:00.0"+g.oneOf(
+		" ens%[1]dnp0: Link down",
+		" ens%[1]dnp0: Link up",
+		": mlx5_cmd_out_err:808:(pid %d): CREATE_MKEY(0x200) op_mod(0x0) failed, status bad parameter(0x3), syndrome (0x%[2]x), err(-22)",
+		": wait_func:1151:(pid %d): ACCESS_REG(0x805) timeout. Will cause a leak of a command resource",
+	), 0x19+g.random.IntN(8)*0x10, i)
+}
+
+// aerLines returns the lines of corrected errors, four for each, of some devices in turn.
+func aerLines(devices int) func(i int) string {
+	return func(i int) string {
+		device := i / 4 % devices
+		return fmt.Sprintf([]string{
+			"pcieport %s:01.0: AER: Corrected error received: %[1]s:00.0",
+			"nvidia %s:00.0: PCIe Bus Error: severity=Corrected, type=Physical Layer, (Receiver ID)",
+			"nvidia %s:00.0:   device [10de:2330] error status/mask=00000001/0000e000",
+			"nvidia %s:00.0:    [ 0] RxErr                  (First)",
+		}[i%4], fmt.Sprintf("%04x:%02x", device/256, device%256))
+	}
 }
 
 // jobLog writes n lines of calls of a job on two nodes, as with NCCL_DEBUG_SUBSYS=INIT,COLL.
