@@ -14,6 +14,7 @@ import (
 	"time"
 	"unsafe"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma/naming"
 )
 
@@ -22,7 +23,7 @@ import (
 
 // LocateDataDirect finds the devices' data-direct interfaces. Unless NCCL_IB_DATA_DIRECT is 0, such a device counts as
 // being where that function is. Without libmlx5, none has one.
-func LocateDataDirect(hcas []HCA, s Settings) {
+func LocateDataDirect(hcas []HCA, s ncclenv.IB) {
 	if s.DataDirect <= 0 || Available() != nil {
 		return
 	}

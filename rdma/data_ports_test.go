@@ -182,8 +182,8 @@ func TestDataPortsDoNotDependOnStates(t *testing.T) {
 		if deviceNames(got.Data) != eightPorts {
 			t.Fatalf("seed %d: data ports %s", seed, deviceNames(got.Data))
 		}
-		if active, _ := Rails(n.hcas, Settings{}); slices.ContainsFunc(active, got.Has) {
-			if used, _ := ComputeRails(active, got, n.gpus, Settings{}); strings.Contains(deviceNames(used), "s") {
+		if active, _ := Rails(n.hcas, ncclenv.IB{}); slices.ContainsFunc(active, got.Has) {
+			if used, _ := ComputeRails(active, got, n.gpus, ncclenv.IB{}); strings.Contains(deviceNames(used), "s") {
 				t.Fatalf("seed %d: ranks use %s", seed, deviceNames(used))
 			}
 		}

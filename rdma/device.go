@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"time"
 	"unsafe"
+
+	"busbw/collectives/ncclenv"
 )
 
 const library = "libibverbs.so.1"
@@ -41,7 +43,7 @@ func Available() error {
 type Device struct {
 	Rail     Rail
 	GID      GID
-	Settings Settings
+	Settings ncclenv.IB
 	MTU      int // active MTU in bytes
 
 	ctx  *C.struct_rv_context
@@ -57,7 +59,7 @@ type Device struct {
 }
 
 // Open opens a rail and selects its GID.
-func Open(r Rail, s Settings) (*Device, error) {
+func Open(r Rail, s ncclenv.IB) (*Device, error) {
 	if err := Available(); err != nil {
 		return nil, err
 	}
@@ -82,7 +84,7 @@ func Open(r Rail, s Settings) (*Device, error) {
 
 // OpenForRegistration opens a rail only to register memory. That needs neither a GID nor RC queue pairs, so it also
 // works on EFA and iWARP devices.
-func OpenForRegistration(r Rail, s Settings) (*Device, error) {
+func OpenForRegistration(r Rail, s ncclenv.IB) (*Device, error) {
 	if err := Available(); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma/verbstest"
 )
 
@@ -91,7 +92,7 @@ func TestOpenNeedsRC(t *testing.T) {
 	}
 	want := map[string]string{"mlx5_0": "", "efa_0": "efa_0:1: the device has no RC queue pairs", "siw_0": "librdmacm"}
 	for _, h := range hcas {
-		d, err := Open(Rail{h, h.Ports[0]}, Settings{GIDIndex: -1})
+		d, err := Open(Rail{h, h.Ports[0]}, ncclenv.IB{GIDIndex: -1})
 		if want := want[h.Name]; (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", h.Name, err, want)
 		}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma/naming"
 	"busbw/reports/sliceutil"
 )
@@ -16,7 +17,7 @@ import (
 //
 // On RoCE, an index set by the user is used as is. Otherwise PickGID prefers the requested RoCE version, then a
 // routable address over a link-local one, then the requested address family.
-func PickGID(device string, p Port, s Settings) (GID, error) {
+func PickGID(device string, p Port, s ncclenv.IB) (GID, error) {
 	where := fmt.Sprintf("%s port %d", device, p.Num)
 	if p.LinkLayer == naming.InfiniBand && len(p.GIDs) > 0 {
 		for _, g := range p.GIDs {
@@ -68,7 +69,7 @@ func PickGID(device string, p Port, s Settings) (GID, error) {
 // NCCLGIDIndex returns the index that NCCL selects on a RoCE port without NCCL_IB_GID_INDEX (ncclUpdateGidIndex in
 // src/transport/net_ib/connect.cc of NCCL 2.30). Unlike PickGID, it stays at index 0 if no entry has the requested
 // address family.
-func NCCLGIDIndex(gids []GID, s Settings) int {
+func NCCLGIDIndex(gids []GID, s ncclenv.IB) int {
 	hasFamily := func(a netip.Addr) bool { return a.Unmap().Is4() == (s.Family == 4) }
 	routable := func(g GID) bool { return g.Addr.IsValid() && !(g.Addr.Unmap().Is6() && g.Addr.IsLinkLocalUnicast()) }
 	limited := s.Range.IsValid() && hasFamily(s.Range.Addr()) // NCCL ignores a range of the other family

@@ -15,13 +15,14 @@ import (
 	"time"
 
 	"busbw/collectives/linktest"
+	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
 	"busbw/collectives/transport"
 )
 
 // rail returns the first active port of this machine, and skips the test if there is none. The machines of rdma/lab
 // have one.
-func rail(t testing.TB, env map[string]string) (Rail, Settings) {
+func rail(t testing.TB, env map[string]string) (Rail, ncclenv.IB) {
 	t.Helper()
 	s, _, err := ParseSettings(env)
 	if err != nil {

@@ -1,6 +1,10 @@
 package rdma
 
-import "fmt"
+import (
+	"fmt"
+
+	"busbw/collectives/ncclenv"
+)
 
 // SamePartition reports whether an entry of a P_Key table belongs to the partition of a key. Bit 15 is only the
 // kind of membership, and an empty entry belongs to none.
@@ -10,7 +14,7 @@ func SamePartition(entry uint16, key int) bool {
 
 // pickPKey returns the index into a port's P_Key table that its queue pairs use. Like NCCL 2.32, it takes the first
 // entry of the partition NCCL_IB_PKEY_VALUE, even that of a limited member.
-func pickPKey(p Port, s Settings) (int, error) {
+func pickPKey(p Port, s ncclenv.IB) (int, error) {
 	if s.PKeyValue <= 0 {
 		return s.PKey, nil
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma/naming"
 	"busbw/reports/sliceutil"
 )
@@ -37,7 +38,7 @@ func (n NodePorts) Inactive() (inactive []string) {
 
 // Rails returns the active ports that the settings select, in NCCL's order, and the reason for skipping each other
 // port. The caller reports the error if an explicit list selects no active port.
-func Rails(hcas []HCA, s Settings) (rails []Rail, passed []string) {
+func Rails(hcas []HCA, s ncclenv.IB) (rails []Rail, passed []string) {
 	for h, p := range AllPorts(hcas) {
 		switch r := (Rail{h, p}); {
 		case !s.HCA.Match(h.Name, p.Num):
@@ -226,7 +227,7 @@ func (r Rail) For(at Place, gpus []Place) Rail {
 // rate, and its fastest ports. It also keeps a slower port that is nearer to a rank's GPU than any faster one and shares its
 // root port: that is the GPU's own port, and it has a fault. If NCCL_IB_HCA names devices, it keeps all ports of that link
 // layer. aside describes the other ports.
-func ComputeRails(active []Rail, ports NodePorts, at []Place, s Settings) (data []Rail, aside []string) {
+func ComputeRails(active []Rail, ports NodePorts, at []Place, s ncclenv.IB) (data []Rail, aside []string) {
 	rails := active
 	if slices.ContainsFunc(active, ports.Has) {
 		rails = keep(active, ports.Has)

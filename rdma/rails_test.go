@@ -97,7 +97,7 @@ func TestCompute(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		data, aside := ComputeRails(read(tc.rails), NodePorts{}, tc.at, Settings{HCA: hca})
+		data, aside := ComputeRails(read(tc.rails), NodePorts{}, tc.at, ncclenv.IB{HCA: hca})
 		var got []string
 		for _, r := range AssignRails(data, tc.at) {
 			got = append(got, r.HCA.Name)
@@ -120,7 +120,7 @@ func TestHide(t *testing.T) {
 	if err == nil {
 		err = MarkHidden(root, hcas)
 	}
-	rails, passed := Rails(hcas, Settings{})
+	rails, passed := Rails(hcas, ncclenv.IB{})
 	if err != nil || len(rails) != 1 || rails[0].HCA.Name != "a" || len(passed) != 2 ||
 		!strings.Contains(passed[0], "b:1: hidden from this container: /dev/infiniband/uverbs1") ||
 		!strings.Contains(passed[1], "ib_uverbs") {
@@ -199,7 +199,7 @@ func TestSwitches(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rails, passed := Rails(hcas, Settings{})
+	rails, passed := Rails(hcas, ncclenv.IB{})
 	if len(rails) != 1 || rails[0].HCA.Name != "mlx5_0" || len(passed) != 1 ||
 		!strings.Contains(passed[0], "mlx5_1:1: it only manages NVSwitches") {
 		t.Errorf("ports for ranks: %v; passed over: %v", rails, passed)
@@ -223,7 +223,7 @@ func TestSomeGPUsOfAFlatTree(t *testing.T) {
 func TestRailsAreInPCIOrder(t *testing.T) {
 	ports := []Port{{Num: 1, State: PortActive}}
 	rails, _ := Rails([]HCA{{Name: "a", Ports: ports}, {Name: "mlx5_1", PCI: "10000:01:00.0", Ports: ports},
-		{Name: "mlx5_11", PCI: "0000:9d:00.0", Ports: ports}, {Name: "mlx5_4", PCI: "0000:9c:00.0", Ports: ports}}, Settings{})
+		{Name: "mlx5_11", PCI: "0000:9d:00.0", Ports: ports}, {Name: "mlx5_4", PCI: "0000:9c:00.0", Ports: ports}}, ncclenv.IB{})
 	if got, want := fmt.Sprint(rails), "[mlx5_4:1 mlx5_11:1 mlx5_1:1 a:1]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

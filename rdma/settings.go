@@ -6,14 +6,11 @@ import (
 	"busbw/collectives/ncclenv"
 )
 
-// Settings holds the NCCL_IB_* variables. Package ncclenv defines them.
-type Settings = ncclenv.IB
-
 const maxQPs = ncclenv.MaxQPs
 
 // ParseSettings parses the NCCL_IB_* variables in values; one that is absent or empty gets its default.
 // It also returns the effective value of each, by name.
-func ParseSettings(values map[string]string) (Settings, map[string]string, error) {
+func ParseSettings(values map[string]string) (ncclenv.IB, map[string]string, error) {
 	effective := map[string]string{}
 	for _, v := range ncclenv.All() {
 		if v.Group == ncclenv.GroupRDMA {

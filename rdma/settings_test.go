@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"busbw/collectives/ncclenv"
 )
 
 func TestParseSettings(t *testing.T) {
@@ -11,11 +13,11 @@ func TestParseSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := Settings{GIDIndex: -1, RoCEVersion: 2, Family: 4, Timeout: 20, Retries: 7, QPs: 1, ARThreshold: 8192, AdaptiveRouting: -1, DataDirect: 1, RelaxedOrdering: 2}
+	want := ncclenv.IB{GIDIndex: -1, RoCEVersion: 2, Family: 4, Timeout: 20, Retries: 7, QPs: 1, ARThreshold: 8192, AdaptiveRouting: -1, DataDirect: 1, RelaxedOrdering: 2}
 	if !reflect.DeepEqual(s, want) {
 		t.Errorf("defaults %+v, want %+v", s, want)
 	}
-	if len(force) != reflect.TypeFor[Settings]().NumField() || force["NCCL_IB_TIMEOUT"] != "20" {
+	if len(force) != reflect.TypeFor[ncclenv.IB]().NumField() || force["NCCL_IB_TIMEOUT"] != "20" {
 		t.Errorf("in force: %v", force)
 	}
 	s, _, err = ParseSettings(map[string]string{"NCCL_IB_TIMEOUT": "32", "NCCL_IB_HCA": "=a:1", "NCCL_IB_DISABLE": "1", "OTHER": "x"})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"busbw/collectives/ncclenv"
 	"busbw/collectives/transport"
 )
 
@@ -32,21 +33,21 @@ type Link struct{ transport.Link }
 // Pair is one end of a connection for link tests.
 type Pair struct{}
 
-func LocateDataDirect([]HCA, Settings)                    {}
-func Open(Rail, Settings) (*Device, error)                { return nil, Available() }
-func OpenForRegistration(Rail, Settings) (*Device, error) { return nil, Available() }
-func (d *Device) Register([]byte) (*Region, error)        { return nil, Available() }
-func (d *Device) FatalEvent() error                       { return nil }
-func (d *Device) TakeWarnings() []Event                   { return nil }
-func (d *Device) HasDataDirect() bool                     { return false }
-func (d *Device) Close() error                            { return nil }
-func (d *Device) String() string                          { return d.Rail.String() }
-func (r *Region) Close() error                            { return nil }
-func NewLink(*Device, LinkConfig) (*Link, error)          { return nil, Available() }
-func (l *Link) Hello(int) ([]byte, error)                 { return nil, Available() }
-func (l *Link) Connect(int, []byte) error                 { return Available() }
-func (l *Link) Register([]byte) (*Region, error)          { return nil, Available() }
-func (l *Link) Attributes(int) ([]Attributes, error)      { return nil, Available() }
+func LocateDataDirect([]HCA, ncclenv.IB)                    {}
+func Open(Rail, ncclenv.IB) (*Device, error)                { return nil, Available() }
+func OpenForRegistration(Rail, ncclenv.IB) (*Device, error) { return nil, Available() }
+func (d *Device) Register([]byte) (*Region, error)          { return nil, Available() }
+func (d *Device) FatalEvent() error                         { return nil }
+func (d *Device) TakeWarnings() []Event                     { return nil }
+func (d *Device) HasDataDirect() bool                       { return false }
+func (d *Device) Close() error                              { return nil }
+func (d *Device) String() string                            { return d.Rail.String() }
+func (r *Region) Close() error                              { return nil }
+func NewLink(*Device, LinkConfig) (*Link, error)            { return nil, Available() }
+func (l *Link) Hello(int) ([]byte, error)                   { return nil, Available() }
+func (l *Link) Connect(int, []byte) error                   { return Available() }
+func (l *Link) Register([]byte) (*Region, error)            { return nil, Available() }
+func (l *Link) Attributes(int) ([]Attributes, error)        { return nil, Available() }
 
 func (d *Device) RegisterGPU(GPUMemory) (*Region, error) { return nil, Available() }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma/naming"
 )
 
@@ -31,11 +32,11 @@ func TestSubstitutes(t *testing.T) {
 					Ports: []Port{port}})
 				at = append(at, Place{Path: fmt.Sprint(bridge(i), "/gpu", i), NUMA: new(0)})
 			}
-			rails, _ := Rails(hcas, Settings{})
+			rails, _ := Rails(hcas, ncclenv.IB{})
 			bundles, _ := AssignBundles(rails, at, at, MaxBundle)
 			used := slices.Concat(bundles...)
 			var replaced, measured []string
-			for rank, port := range Substitutes(DataPorts(hcas, at, Settings{}.HCA), used, at) {
+			for rank, port := range Substitutes(DataPorts(hcas, at, ncclenv.IB{}.HCA), used, at) {
 				if port != "" {
 					replaced = append(replaced, port)
 				} else {
@@ -56,7 +57,7 @@ func TestUncabledSecondPortIsNotReplaced(t *testing.T) {
 	down := Port{Num: 1, State: portDown, Phys: physPolling, LinkLayer: naming.InfiniBand}
 	hcas := []HCA{{Name: "mlx5_0", PCI: "0000:11:00.0", Ports: []Port{up}}, {Name: "mlx5_1", PCI: "0000:11:00.1", Ports: []Port{down}}}
 	used := []Rail{{hcas[0], up}, {hcas[0], up}}
-	if got := Substitutes(DataPorts(hcas, nil, Settings{}.HCA), used, make([]Place, 2)); !slices.Equal(got, []string{"", ""}) {
+	if got := Substitutes(DataPorts(hcas, nil, ncclenv.IB{}.HCA), used, make([]Place, 2)); !slices.Equal(got, []string{"", ""}) {
 		t.Errorf("%q", got)
 	}
 }

@@ -248,9 +248,9 @@ func (f *caseFlags) resolveRanks(fl *pflag.FlagSet, place *placeFlags) error {
 func (f *caseFlags) applyNCCLTests(fl *pflag.FlagSet, r *bench.Request) error {
 	r.Iterations, r.Warmup, r.Aggregate, r.Checks, r.Timeout = f.iters, f.warmup, f.agg, f.checks, time.Duration(f.timeout)
 	r.GraphLaunches, r.Unalign, r.NullStream, r.CPUTime = f.graphLaunches, f.unalign, f.nullStream != 0, f.cpuTime != 0
-	r.Mode = []string{launch.Pipelined, launch.BarrierTimed, launch.Blocking, launch.Barrier}[f.blocking]
+	r.Mode = []string{record.Pipelined, record.BarrierTimed, record.Blocking, record.Barrier}[f.blocking]
 	if f.graphLaunches > 0 {
-		r.Mode = launch.Pipelined
+		r.Mode = record.Pipelined
 	}
 	r.TimesEach, r.EmptyRows = f.perIter || f.jsonFile != "", f.emptyRows
 	r.Split, r.NamesGPUs = f.splitRule, fl.Changed("ngpus") || f.threads > 1

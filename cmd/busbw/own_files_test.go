@@ -233,11 +233,11 @@ func TestResumeOfAFinishedSweepChangesNoFile(t *testing.T) {
 	delete(m.Flags, "secret-file")
 	text, err := json.Marshal(m)
 	d.must(err)
-	d.write("s/"+measure.ManifestName, string(text))
+	d.write("s/"+store.SweepManifest, string(text))
 	const resume, tuner = "sweep --resume s ", "s/" + measure.TunerName
 	rules := d.read(tuner)
 	d.write(tuner, rules+"# edited\n")
-	d.write("s/"+measure.SweepPageName, "my page")
+	d.write("s/"+store.PageFile, "my page")
 	before := d.files()
 	for _, same := range []string{"", "-b 4096K -n 2", "-d float -T 90", "--sizes 4M,8M,16M,32M,64M,128M,256M,512M,1G"} {
 		d.expect(exitOK, resume+same)
@@ -258,7 +258,7 @@ func TestResumeThatMeasuresKeepsAnotherPage(t *testing.T) {
 		t.Skip("it runs a sweep")
 	}
 	d := newWorkDir(t)
-	const variant, page = "s/01-ALGO=Tree.jsonl.zst", "s/" + measure.SweepPageName
+	const variant, page = "s/01-ALGO=Tree.jsonl.zst", "s/" + store.PageFile
 	d.expect(exitOK, tinySweep+"--output s")
 	first := d.read(page)
 	d.must(os.Remove(d.at(variant)))

@@ -28,7 +28,7 @@ type pairDocument struct {
 	Devices    []record.Finding      `json:"devices,omitempty"` // findings of each node's own device tests
 	Good       []string              `json:"good,omitempty"`    // nodes whose measured ports all reached the level
 	*pairs.Report
-	Diagnoses []accept.Diagnosis `json:"diagnoses,omitempty"`
+	Diagnoses []record.Diagnosis `json:"diagnoses,omitempty"`
 	Pairs     []pairValue        `json:"pairs"`
 }
 

@@ -67,7 +67,7 @@ func TestSecondMigrationOfManifestsChangesNothing(t *testing.T) {
 			stored.Revision = revision
 			text, err := json.Marshal(stored)
 			if err == nil {
-				err = os.WriteFile(filepath.Join(copied, measure.ManifestName), text, 0o600)
+				err = os.WriteFile(filepath.Join(copied, store.SweepManifest), text, 0o600)
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
+	"busbw/reports/store"
 	"busbw/reports/workload"
 )
 
@@ -232,7 +233,7 @@ func restoreFlags(m *measure.Manifest, fl *pflag.FlagSet) error {
 	for name, values := range m.Flags {
 		f := fl.Lookup(name)
 		if f == nil || isUnstoredFlag(name) || len(values) == 0 {
-			return fmt.Errorf("%s: invalid stored flag %q", measure.ManifestName, name)
+			return fmt.Errorf("%s: invalid stored flag %q", store.SweepManifest, name)
 		}
 		if f.Changed || slices.Contains(ofOtherSource, name) {
 			continue

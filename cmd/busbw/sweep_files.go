@@ -13,6 +13,7 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // keepSweepFiles writes the files that a sweep derives from its results. matrix is that of its follow-up, or "". If the command
@@ -30,7 +31,7 @@ func keepSweepFiles(errs io.Writer, s *measure.SweepResult, t *compare.Tuning, m
 		return err
 	}
 	page := atomicfile.KindByHead("the page of a sweep", `<title>busbw, comparison with `)
-	err := keep(measure.SweepPageName, page, func(w io.Writer) error { return renderSweep(w, t, fmtutil.HTMLFormat) })
+	err := keep(store.PageFile, page, func(w io.Writer) error { return renderSweep(w, t, fmtutil.HTMLFormat) })
 	if matrix != "" {
 		kind := atomicfile.KindByHead("the matrix of a follow-up", `^engine: \w+\nbase: \{.*\}\nvariants:\n`)
 		err = errors.Join(err, keep(measure.NextMatrixName, kind, atomicfile.Text(matrix)))

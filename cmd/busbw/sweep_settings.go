@@ -148,7 +148,7 @@ func (f *sweepFlags) buildRequests(fl *pflag.FlagSet) error {
 		}
 		req.Verb = record.SweepVerb
 		if pipelined {
-			req.Mode = launch.Pipelined
+			req.Mode = record.Pipelined
 		}
 		applyVariant(req, v)
 		if err := req.Valid(); err != nil {

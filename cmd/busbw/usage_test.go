@@ -13,6 +13,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
+	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -184,7 +185,7 @@ func TestSweepUsage(t *testing.T) {
 	dir := t.TempDir()
 	m, err := json.Marshal(measure.Manifest{Format: 1, Variants: make([]settings.Variant, 2),
 		Launches: 6, Budget: "40s", Flags: map[string][]string{"margin": {"7%"}, "local": {"1x2"}}})
-	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, measure.ManifestName), m, 0o644)); err != nil {
+	if err := errors.Join(err, os.WriteFile(filepath.Join(dir, store.SweepManifest), m, 0o644)); err != nil {
 		t.Fatal(err)
 	}
 	for _, flag := range []string{"--launches=4", "--aa=1", "--seed=3", "--engine=native"} {

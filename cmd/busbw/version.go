@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
 	"busbw/rdma"
 	"busbw/reports/fmtutil"
@@ -70,7 +71,7 @@ func rdmaState(root fs.FS) string {
 	if err != nil {
 		return state + "; the devices cannot be read: " + err.Error()
 	}
-	rails, passed := rdma.Rails(hcas, rdma.Settings{})
+	rails, passed := rdma.Rails(hcas, ncclenv.IB{})
 	for _, r := range rails {
 		passed = append(passed, fmt.Sprintf("%s: active, %s, %s", r, r.Port.LinkLayer, r.Port.Rate))
 	}

@@ -177,7 +177,7 @@ func pairedInput(culprits ...pairs.Culprit) *Input {
 	rails := slices.Repeat([]string{"mlx5_0:1", "mlx5_1:1", "mlx5_2:1"}, len(nodes))
 	return &Input{Nodes: nodes, Table: &pairs.Table{Nodes: nodes, Rails: 3},
 		Pairs:   &pairs.Report{Culprits: culprits, Levels: []pairs.Level{{Typical: 50}}},
-		Results: []record.Result{{Scope: pairs.Scope, Hosts: nodes, Verbs: &record.Verbs{Rails: rails}}}}
+		Results: []record.Result{{Scope: record.PairScope, Hosts: nodes, Verbs: &record.Verbs{Rails: rails}}}}
 }
 
 func locatedProblem(f record.Finding) *problem {

@@ -14,9 +14,6 @@ import (
 	"busbw/reports/straggler"
 )
 
-// Diagnosis is the most likely cause of a slow measurement, as it is printed and stored.
-type Diagnosis = record.Diagnosis
-
 // Values of Diagnosis.ID.
 const (
 	slowPort      = "slow-port"
@@ -123,13 +120,13 @@ func (in *Input) explainPairs() []*fault {
 
 // Explain diagnoses the input of a pair test, and attaches the cause and remedy to each culprit, so that each fault is
 // explained once. left holds the diagnoses that belong to no culprit.
-func Explain(in *Input) (all, left []Diagnosis) {
+func Explain(in *Input) (all, left []record.Diagnosis) {
 	in.onlyPairs = true
 	return in.diagnoses(in.explainPairs())
 }
 
 // diagnoses returns all diagnoses for printing, and those that belong to no culprit.
-func (in *Input) diagnoses(faults []*fault) (all, left []Diagnosis) {
+func (in *Input) diagnoses(faults []*fault) (all, left []record.Diagnosis) {
 	done := map[*diagnosis]bool{nil: true}
 	for _, f := range faults {
 		for _, p := range f.problems() {

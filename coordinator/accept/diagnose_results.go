@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -17,7 +16,7 @@ import (
 const lineRateTolerance = 1.02
 
 // diagnoseResults returns what the results show by themselves. These diagnoses use no finding, and change no cause.
-func (in *Input) diagnoseResults() []Diagnosis {
+func (in *Input) diagnoseResults() []record.Diagnosis {
 	return slices.Concat(in.slowGPUDirect(), in.slowRank(), in.aboveLineRate())
 }
 
@@ -30,14 +29,14 @@ type memoryTest struct {
 
 // memoryTestOf returns the test of a result, and whether it sends enough over NICs to compare the memories.
 func memoryTestOf(r *record.Result) (test memoryTest, ok bool) {
-	if r.Scope == record.IntraScope || r.Scope == pairs.Scope || len(r.Seconds) == 0 || r.Bytes < 1<<20 {
+	if r.Scope == record.IntraScope || r.Scope == record.PairScope || len(r.Seconds) == 0 || r.Bytes < 1<<20 {
 		return test, false
 	}
 	return memoryTest{r.Op, r.Scope, strings.Join(r.Hosts, "\n"), r.Config[record.DeviceName], r.Bytes, r.Ranks}, true
 }
 
 // slowGPUDirect compares the same test over the same NICs in GPU memory and in host memory.
-func (in *Input) slowGPUDirect() (out []Diagnosis) {
+func (in *Input) slowGPUDirect() (out []record.Diagnosis) {
 	inHost := map[memoryTest][]*record.Result{}
 	for i := range in.Results {
 		if r := &in.Results[i]; !r.InGPU() {
@@ -57,7 +56,7 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 			if !straggler.GPUMemoryTime.Slow(slow, fast) {
 				continue
 			}
-			d := Diagnosis{ID: gpuDirect, Subject: "GPUDirect RDMA", Sure: record.ConfidenceMedium,
+			d := record.Diagnosis{ID: gpuDirect, Subject: "GPUDirect RDMA", Sure: record.ConfidenceMedium,
 				Cause: "GPU memory does not reach the NICs directly",
 				Because: []string{fmt.Sprintf("%s %s of %s takes %.0f %% longer from GPU memory than from host memory over the same NICs",
 					dev.Scope, dev.Op, profile.Size(dev.Bytes), 100*(slow/fast-1))},
@@ -66,7 +65,7 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 			if dev.Scope == record.DeviceScope && len(dev.Hosts) == 1 {
 				d.Node = dev.Hosts[0]
 			}
-			return []Diagnosis{d}
+			return []record.Diagnosis{d}
 		}
 	}
 	return nil
@@ -75,7 +74,7 @@ func (in *Input) slowGPUDirect() (out []Diagnosis) {
 // slowRank finds a single straggler among the ranks of a node. It uses only intra results with an agreed start,
 // without a root, on a machine of their own. Otherwise a rank may have waited for others, had a different role, or
 // been disturbed by another worker.
-func (in *Input) slowRank() (out []Diagnosis) {
+func (in *Input) slowRank() (out []record.Diagnosis) {
 	seen := map[string]int{} // index in out, by node and rank
 	for i := range in.Results {
 		r := &in.Results[i]
@@ -106,7 +105,7 @@ func (in *Input) slowRank() (out []Diagnosis) {
 			}
 			seen[node+who] = len(out)
 			// A single occurrence may be chance.
-			out = append(out, Diagnosis{ID: slowRank, Node: node, Subject: who,
+			out = append(out, record.Diagnosis{ID: slowRank, Node: node, Subject: who,
 				Cause: "a straggler: that rank's GPU or CPU core, or its path to the others", Sure: record.ConfidenceLow,
 				Because: []string{why},
 				Do:      "check that device's clocks, throttling, errors and slot"})
@@ -116,7 +115,7 @@ func (in *Input) slowRank() (out []Diagnosis) {
 }
 
 // aboveLineRate finds a pair that is faster than the profile's ports allow.
-func (in *Input) aboveLineRate() (out []Diagnosis) {
+func (in *Input) aboveLineRate() (out []record.Diagnosis) {
 	hasLineRate := in.Profile != nil && in.Profile.NICs != nil && in.Profile.NICs.Gbps != 0
 	if !hasLineRate || in.Table == nil || in.link() != record.LinkVerbs {
 		return nil
@@ -125,7 +124,7 @@ func (in *Input) aboveLineRate() (out []Diagnosis) {
 	for _, s := range in.Table.Bandwidth {
 		if s.Value > lineRateTolerance*wire {
 			measured, lineRate := textfmt.Distinct(s.Value, wire)
-			return []Diagnosis{{ID: aboveLineRate, Subject: in.Table.Nodes[s.A] + " – " + in.Table.Nodes[s.B],
+			return []record.Diagnosis{{ID: aboveLineRate, Subject: in.Table.Nodes[s.A] + " – " + in.Table.Nodes[s.B],
 				Cause:   "the bandwidth exceeds the port rate: the profile is for other hardware, or the data did not arrive",
 				Sure:    record.ConfidenceHigh,
 				Because: []string{fmt.Sprintf("%s GB/s measured, but the profile's ports carry %s", measured, lineRate)},

@@ -10,7 +10,7 @@ import (
 )
 
 // outlineOfDiagnoses returns the id, node and confidence of each diagnosis, and the numbers of its subject and evidence.
-func outlineOfDiagnoses(ds []Diagnosis) (out string) {
+func outlineOfDiagnoses(ds []record.Diagnosis) (out string) {
 	for _, d := range ds {
 		out += fmt.Sprintln(d.ID, d.Node, d.Sure, statedNumbers(append([]string{d.Subject}, d.Because...)...))
 	}
@@ -29,7 +29,7 @@ func TestGPUMemoryIsComparedWithTheSameTest(t *testing.T) {
 		"a collective":        {func(r *result) { r.Scope = record.GlobalScope }, nil, "gdr medium [2 200]"},
 		"several nodes":       {func(r *result) { r.Hosts = []string{"a", "b"} }, nil, "gdr medium [2 200]"},
 		"without NICs":        {func(r *result) { r.Scope = record.IntraScope }, nil, ""},
-		"pairs":               {func(r *result) { r.Scope = pairs.Scope }, nil, ""},
+		"pairs":               {func(r *result) { r.Scope = record.PairScope }, nil, ""},
 		"only host memory":    {nil, func(r *result) { r.Memory = "host" }, ""},
 		"only GPU memory":     {func(r *result) { r.Memory = "cuda" }, nil, ""},
 		"no time in the host": {func(r *result) { r.Seconds = nil }, nil, ""},

@@ -12,7 +12,7 @@ import (
 	"busbw/reports/record"
 )
 
-func diagnose(in Input) []Diagnosis {
+func diagnose(in Input) []record.Diagnosis {
 	all, _ := Explain(&in)
 	return all
 }
@@ -102,7 +102,7 @@ func TestNVLinkUnused(t *testing.T) {
 
 // A rank is flagged only if its own time is evidence.
 func TestSlowRank(t *testing.T) {
-	slow := func(change func(*record.Result)) []Diagnosis {
+	slow := func(change func(*record.Result)) []record.Diagnosis {
 		r := record.Result{Op: "all_reduce", Scope: "intra", Start: "agreed", Ranks: 4, Groups: 2,
 			Nodes: 2, Hosts: []string{"a", "b"}, Bytes: 1 << 20, RankP50: []float64{1, 1, 1, 1, 1, 1, 1, 2}}
 		change(&r)
@@ -308,7 +308,7 @@ func TestChecksThatExplainAMeasurement(t *testing.T) {
 }
 
 func TestEachSlowPartIsDiagnosedOnce(t *testing.T) {
-	outline := func(ds []Diagnosis) (words []string) {
+	outline := func(ds []record.Diagnosis) (words []string) {
 		for _, d := range ds {
 			words = append(words, d.Node+":"+d.ID+":"+d.Sure)
 		}

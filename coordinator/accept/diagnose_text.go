@@ -258,8 +258,8 @@ func (d *diagnosis) ruledOut() (out []string) {
 }
 
 // record returns the diagnosis of a problem for printing.
-func (d *diagnosis) record(p *problem) Diagnosis {
-	out := Diagnosis{ID: d.rule, Node: p.finding.Node, Subject: p.finding.Subject, Sure: d.confidence,
+func (d *diagnosis) record(p *problem) record.Diagnosis {
+	out := record.Diagnosis{ID: d.rule, Node: p.finding.Node, Subject: p.finding.Subject, Sure: d.confidence,
 		Because: append(d.measured(), d.supporting()...), Not: d.ruledOut()}
 	out.Cause, out.Do = d.text()
 	switch {
@@ -293,14 +293,14 @@ func formatEvidence(f record.Finding) string {
 }
 
 // WriteDiagnoses writes each diagnosis with its evidence and remedy.
-func WriteDiagnoses(out io.Writer, ds []Diagnosis) error {
+func WriteDiagnoses(out io.Writer, ds []record.Diagnosis) error {
 	var b bytes.Buffer
 	writeDiagnoses(&b, terminal.For(out), ds)
 	_, err := out.Write(b.Bytes())
 	return err
 }
 
-func writeDiagnoses(b *bytes.Buffer, look terminal.Terminal, ds []Diagnosis) {
+func writeDiagnoses(b *bytes.Buffer, look terminal.Terminal, ds []record.Diagnosis) {
 	for _, d := range findingmerge.Diagnoses(ds) {
 		b.WriteByte('\n')
 		look.Wrap(b, "", "  ", textfmt.OneLine(fmt.Sprintf("diagnosis, %s: %s (confidence: %s)", diagnosedPart(d), d.Cause, d.Sure)))
@@ -312,7 +312,7 @@ func writeDiagnoses(b *bytes.Buffer, look terminal.Terminal, ds []Diagnosis) {
 }
 
 // diagnosedPart returns the node and the subject of a diagnosis.
-func diagnosedPart(d Diagnosis) string {
+func diagnosedPart(d record.Diagnosis) string {
 	if d.ID == slowPort { // the subject of a culprit names its node
 		return d.Subject
 	}

@@ -117,7 +117,7 @@ func TestPartOfADiagnosis(t *testing.T) {
 	expectValues(t, "a mlx5_2 a NVLink", part(slowDevice, device), part(nvlinkUnused, device))
 
 	var b strings.Builder
-	err := WriteDiagnoses(&b, []Diagnosis{{Node: "1", Subject: "2", Cause: "3", Sure: "4", Because: []string{"5"},
+	err := WriteDiagnoses(&b, []record.Diagnosis{{Node: "1", Subject: "2", Cause: "3", Sure: "4", Because: []string{"5"},
 		Not: []string{"6"}, Do: "7"}})
 	expectThat(t, "every field is printed", "[1 2 3 4 5 6 7] <nil>", statedNumbers(b.String()), err)
 }

@@ -123,7 +123,7 @@ func (in *Input) writeBW(port loopback, bytes int64) string {
 	d := record.PortDevice(port.port)
 	command := fmt.Sprintf("ib_write_bw -d %s -i %d -s %d -D 10 --report_gbits", textfmt.ShellQuote(d.Name), max(1, d.Port), bytes)
 	i := slices.IndexFunc(in.Results, func(r record.Result) bool {
-		isPairTest := r.Scope == pairs.Scope && r.Verbs != nil
+		isPairTest := r.Scope == record.PairScope && r.Verbs != nil
 		return isPairTest && r.InGPU() == port.inGPU && slices.Contains(r.Hosts, port.node)
 	})
 	method := ""

@@ -28,7 +28,7 @@ func TestEquivalentOfACollective(t *testing.T) {
 
 // On a bond with a lossless traffic class, perftest's defaults would measure one link, in a class that drops packets.
 func TestPerftestGetsTheConnectionOfItsNode(t *testing.T) {
-	in := Input{Results: []record.Result{{Scope: pairs.Scope, Hosts: []string{"a", "b"}, Config: map[string]string{"NCCL_IB_SL": "0"},
+	in := Input{Results: []record.Result{{Scope: record.PairScope, Hosts: []string{"a", "b"}, Config: map[string]string{"NCCL_IB_SL": "0"},
 		Verbs:    &record.Verbs{QPs: 8, Rails: []string{"bond0:1 GID 3: 10.0.0.1 v2", "bond0:1 GID 5: 10.0.0.2 v2"}},
 		Defaults: record.NodeSettings{{Name: "NCCL_IB_TC", Value: "0x6a"}, {Name: "NCCL_IB_SL", Value: "3", Nodes: []int{1}}}}}}
 	in.Results[0].MergeDefaults()

@@ -17,7 +17,7 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 	hosts := []string{"n0", "n1", "n2", "n3", "n4", "n5"}
 	stream := func(from, to int, memory string, gbps float64) record.Result {
 		seconds := 1 / gbps
-		return record.Result{Scope: pairs.Scope, Op: naming.WriteBandwidth, Link: record.LinkVerbs, Memory: memory, Hosts: hosts,
+		return record.Result{Scope: record.PairScope, Op: naming.WriteBandwidth, Link: record.LinkVerbs, Memory: memory, Hosts: hosts,
 			Bytes: 1e9, Root: new(0), Pairs: []record.Pair{{A: from, B: to}}, RankP50: []float64{seconds, seconds}}
 	}
 	var rounds []record.Result
@@ -86,7 +86,7 @@ func TestHostMemoryTellsGPUDirectFromTheCable(t *testing.T) {
 
 func TestPortWithoutGPUMemoryFailsOnlyItsNode(t *testing.T) {
 	hosts := []string{"n0", "n1"}
-	results := []record.Result{{Scope: pairs.Scope, Op: naming.WriteBandwidth, Hosts: hosts, Bytes: 1 << 20, Root: new(0),
+	results := []record.Result{{Scope: record.PairScope, Op: naming.WriteBandwidth, Hosts: hosts, Bytes: 1 << 20, Root: new(0),
 		Pairs: []record.Pair{{A: 0, B: 1}}, Error: "cannot register", PortFaults: []record.PortFault{{Node: 1, Error: "cannot register"}}}}
 	table, _, err := pairs.FromResults(results)
 	if err != nil {
@@ -148,7 +148,7 @@ func TestHostMemoryHasItsOwnLimit(t *testing.T) {
 	hosts := []string{"n0", "n1", "n2", "n3", "n4", "n5"}
 	network := record.Network{Ports: 4, Cards: 4, Gbps: 800, Link: naming.InfiniBand, HostGbps: 447, HostCards: 1}
 	stream := func(from, to int, memory string, gbps float64) record.Result {
-		return record.Result{Scope: pairs.Scope, Op: naming.WriteBandwidth, Link: record.LinkVerbs, Memory: memory, Hosts: hosts,
+		return record.Result{Scope: record.PairScope, Op: naming.WriteBandwidth, Link: record.LinkVerbs, Memory: memory, Hosts: hosts,
 			Network: network, Bytes: 1e9, Root: new(0), Pairs: []record.Pair{{A: from, B: to}}, RankP50: []float64{1 / gbps, 1 / gbps}}
 	}
 	for _, c := range []struct {

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/coordinator/pairs"
 	"busbw/reports/record"
 )
 
@@ -13,9 +12,9 @@ func TestPortsAreThoseOfTheLastPairTest(t *testing.T) {
 		return record.Result{Scope: scope, Hosts: strings.Fields(hosts), Verbs: &record.Verbs{Rails: rails}}
 	}
 	in := Input{Results: []record.Result{
-		test(pairs.Scope, "a b", "old", "old", "b0:1 400 Gb/s", "b1:2"), test(pairs.Scope, "c a", "c0", "c1", "c2", "a0", "a1", "a2"),
-		test(record.GlobalScope, "a", "other"), test(pairs.Scope, "", "unnamed"), test(pairs.Scope, "a b", "odd", "odd", "odd"),
-		{Scope: pairs.Scope, Hosts: []string{"a"}}, test(pairs.Scope, "d", "d0"),
+		test(record.PairScope, "a b", "old", "old", "b0:1 400 Gb/s", "b1:2"), test(record.PairScope, "c a", "c0", "c1", "c2", "a0", "a1", "a2"),
+		test(record.GlobalScope, "a", "other"), test(record.PairScope, "", "unnamed"), test(record.PairScope, "a b", "odd", "odd", "odd"),
+		{Scope: record.PairScope, Hosts: []string{"a"}}, test(record.PairScope, "d", "d0"),
 	}}
 	expectValues(t, "map[a:[a0 a1 a2] b:[b0:1 b1:2] c:[c0 c1 c2] d:[d0]]", record.PairPortNames(in.Results))
 	expectValues(t, "b1:2", in.portName("b", 1), in.portName("b", 2), in.portName("z", 0))

@@ -91,7 +91,7 @@ type Report struct {
 	LeftOut    []string              `json:"left_out,omitempty"` // without --only: workers that were present, and not tested
 	Set        []record.Finding      `json:"set,omitempty"`      // findings that concern no single node
 	Causes     []Cause               `json:"causes,omitempty"`
-	Diagnoses  []Diagnosis           `json:"diagnoses,omitempty"`
+	Diagnoses  []record.Diagnosis    `json:"diagnoses,omitempty"`
 	Stages     []Stage               `json:"stages"`
 	Gaps       []string              `json:"not_established,omitempty"` // what was not verified
 	SetupFault string                `json:"setup_fault,omitempty"`     // see Input
@@ -99,8 +99,8 @@ type Report struct {
 	record.Details
 	Screen *Screen `json:"screen,omitempty"` // only in a file
 
-	otherDiagnoses []Diagnosis    // diagnoses that belong to no culprit of the pair tests
-	fit            map[string]fit // by node
+	otherDiagnoses []record.Diagnosis // diagnoses that belong to no culprit of the pair tests
+	fit            map[string]fit     // by node
 	shared         sharing
 	advice         advice
 	showsLineRate  bool     // the screen has the share of the line rate

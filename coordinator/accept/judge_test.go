@@ -87,7 +87,7 @@ func TestVerdicts(t *testing.T) {
 // If all pairs are equally slow, the set fails and no single node is blamed.
 func TestAllBelow(t *testing.T) {
 	in := cluster(6, 1, nil, nil)
-	in.Results = []record.Result{{Scope: pairs.Scope, Link: "verbs", Memory: "host"}}
+	in.Results = []record.Result{{Scope: record.PairScope, Link: "verbs", Memory: "host"}}
 	p, _ := profile.Builtin("hgx-h100-ndr")
 	in.Profile = p
 	for i := range in.Table.Bandwidth {

@@ -66,7 +66,7 @@ func TestLearn(t *testing.T) {
 		r.RankP50 = []float64{r.Seconds[0], r.Seconds[0], r.Seconds[0], r.Seconds[0]}
 		rs = append(rs, r)
 	}
-	rs = append(rs, record.Result{Op: "broadcast", Scope: pairs.Scope, Memory: "host", Link: "tcp", Root: new(int), Ranks: 2, Groups: 1,
+	rs = append(rs, record.Result{Op: "broadcast", Scope: record.PairScope, Memory: "host", Link: "tcp", Root: new(int), Ranks: 2, Groups: 1,
 		Nodes: 2, Bytes: 1 << 20, Pairs: []record.Pair{{A: 0, B: 1}}, Hosts: []string{"a", "b"}, RankP50: []float64{1e-3, 1e-3},
 		Seconds: []float64{1e-3}})
 	p, warnings, err := profile.Learn("mine", rs, profile.DefaultMargin)

@@ -22,7 +22,7 @@ func (r *Report) restoreScreen(said conclusion.Conclusion, results []record.Resu
 	if r.Revision == 0 && r.Causes == nil { // release 0.3 and earlier
 		r.Causes, r.otherDiagnoses = causesOfFindings(r.findingsWith(record.Fail, record.Warn)), r.Diagnoses
 	} else {
-		r.otherDiagnoses = sliceutil.Filter(r.Diagnoses, func(d Diagnosis) bool { return d.ID != slowPort })
+		r.otherDiagnoses = sliceutil.Filter(r.Diagnoses, func(d record.Diagnosis) bool { return d.ID != slowPort })
 	}
 	r.advice = advice{command: r.Conclusion.Next, isListed: len(r.Causes) > 0 || r.OK()}
 	for i := range r.Causes {

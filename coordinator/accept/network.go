@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -27,7 +28,8 @@ type NetworkTest struct {
 
 // remedy returns what to do about the Error.
 func (t *NetworkTest) remedy() string {
-	return cmp.Or(t.Remedy, "no tray is blamed; to reproduce it, use busbw run --engine nccl --op all_gather with "+profile.MNNVLVariable+"=0")
+	return cmp.Or(t.Remedy,
+		"no tray is blamed; to reproduce it, use busbw run --engine nccl --op all_gather with "+conclusion.MNNVLVariable+"=0")
 }
 
 const networkSubject = "NCCL over the network"
@@ -134,7 +136,7 @@ func (p NetworkPeers) judge(b *profile.Outcome) record.Finding {
 }
 
 const belowShareRemedy = "compare NCCL's variables for the network with the vendor's; to repeat the test, use busbw run --engine nccl " +
-	"--op all_gather with " + profile.MNNVLVariable + "=0"
+	"--op all_gather with " + conclusion.MNNVLVariable + "=0"
 
 // networkSizes returns the blocks of each size, the largest first.
 func (in *Input) networkSizes() []NetworkPeers {

@@ -377,7 +377,7 @@ func (in *Input) limitText() string {
 	if r == nil && in.Pairs != nil && len(in.Pairs.Levels) > 0 {
 		v = in.Pairs.Levels[0].Typical
 		i := slices.IndexFunc(in.Results, func(r record.Result) bool {
-			return r.Scope == pairs.Scope && r.Bytes == record.PairMessageBytes(in.Results) &&
+			return r.Scope == record.PairScope && r.Bytes == record.PairMessageBytes(in.Results) &&
 				(r.Root != nil) == (in.Pairs.Levels[0].Direction == pairs.OneWay)
 		})
 		if i >= 0 {
@@ -400,7 +400,7 @@ func (in *Input) limitText() string {
 
 // Attachments returns the conclusion, findings and diagnoses of a pair test, for pages that show its results. The input
 // is that of ConcludePairs, and why is the result of Explain.
-func (in *Input) Attachments(why []Diagnosis) conclusion.Attachments {
+func (in *Input) Attachments(why []record.Diagnosis) conclusion.Attachments {
 	end := ConcludePairs(*in)
 	a := conclusion.Attachments{Said: &end, Findings: append(in.Pairs.Findings(), in.Findings...)}
 	a.PairVerdicts = in.Pairs.MatrixVerdicts(in.Table)

@@ -112,7 +112,7 @@ func TestConcludeAcceptance(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	n := int64(3)
-	in.Results = []record.Result{{Scope: pairs.Scope, Wrong: &n}}
+	in.Results = []record.Result{{Scope: record.PairScope, Wrong: &n}}
 	if c = Judge(in).Conclusion; c.Speed != "" || !strings.HasPrefix(c.Data, "FAILED: wrong data in 1 of 1 result;") ||
 		!strings.HasSuffix(withoutDelivery(c.Next), "; then busbw accept --join a --secret-file k") {
 		t.Errorf("wrong data: %+v", c)
@@ -410,7 +410,7 @@ func TestLargestAllReduceIsTheLastValidOne(t *testing.T) {
 
 func TestAttachmentsHaveVerdictsAndKnownCauses(t *testing.T) {
 	in := cluster(6, 1, map[port]float64{{2, 0}: 20}, nil)
-	a := in.Attachments([]Diagnosis{{Node: "n1", Cause: UnknownCause}, {Node: "n2", Cause: "a cable"}})
+	a := in.Attachments([]record.Diagnosis{{Node: "n1", Cause: UnknownCause}, {Node: "n2", Cause: "a cable"}})
 	expectValues(t, "fail 1 n2 true", a.Said.Verdict, len(a.Diagnoses), a.Diagnoses[0].Node, len(a.PairVerdicts) > 0)
 }
 

@@ -24,11 +24,11 @@ const entryIndent = "         "
 
 // A Screen is what an acceptance prints below its table of results, before it is fitted to a terminal. report.json keeps it.
 type Screen struct {
-	NotExamined []string    `json:"not_examined,omitempty"`
-	Entries     []Entry     `json:"entries,omitempty"`
-	Diagnoses   []Diagnosis `json:"diagnoses,omitempty"`
-	Summary     [][2]string `json:"summary"`        // the labels and texts of the closing lines before that of the report
-	Next        [][2]string `json:"next,omitempty"` // those after it
+	NotExamined []string           `json:"not_examined,omitempty"`
+	Entries     []Entry            `json:"entries,omitempty"`
+	Diagnoses   []record.Diagnosis `json:"diagnoses,omitempty"`
+	Summary     [][2]string        `json:"summary"`        // the labels and texts of the closing lines before that of the report
+	Next        [][2]string        `json:"next,omitempty"` // those after it
 }
 
 // An Entry is a cause or a gap on the screen.
@@ -290,12 +290,12 @@ func (r *Report) withoutCauses(fs []record.Finding) []record.Finding {
 
 // openDiagnoses returns the diagnoses that add to the causes. Those of a node with a failure are about its symptoms, and
 // those of single devices and of collectives are part of their cause.
-func (r *Report) openDiagnoses() []Diagnosis {
+func (r *Report) openDiagnoses() []record.Diagnosis {
 	failed := map[string]bool{}
 	for _, n := range r.Nodes {
 		failed[n.Node] = n.Verdict == record.Fail
 	}
-	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d Diagnosis) bool {
+	return slices.DeleteFunc(slices.Clone(r.otherDiagnoses), func(d record.Diagnosis) bool {
 		return failed[d.Node] || d.ID == slowDevice || d.ID == slowOnNCCL
 	})
 }

@@ -49,7 +49,7 @@ func TestScreenLosesNothingUnknown(t *testing.T) {
 func TestScreenRepeatsNoCause(t *testing.T) {
 	r, found := reportFrom("a::fail b::warn"), findingsFrom("a:id1:unknown b:id2:unknown c:id3:unknown")
 	r.Causes = []Cause{{root: &problem{finding: found[0]}, symptoms: []*problem{{finding: found[2]}}}}
-	r.otherDiagnoses = []Diagnosis{{Node: "a"}, {Node: "b"}, {Node: "b", ID: slowDevice}, {ID: slowOnNCCL}}
+	r.otherDiagnoses = []record.Diagnosis{{Node: "a"}, {Node: "b"}, {Node: "b", ID: slowDevice}, {ID: slowOnNCCL}}
 	open := r.openDiagnoses()
 	expectValues(t, "[b:unknown] 1 b", valuesOf(r.withoutCauses(found)), len(open), open[0].Node)
 }

@@ -232,7 +232,7 @@ func (b *Bench) measurePaths(ctx context.Context) (*pathModel, error) {
 	}
 	var inside pathSamples
 	if ranks > 1 {
-		alone, err := b.timeExchange(ctx, cross[:1], b.largeBytes(), launch.Barrier)
+		alone, err := b.timeExchange(ctx, cross[:1], b.largeBytes(), record.Barrier)
 		if err != nil {
 			return nil, err
 		}
@@ -282,10 +282,10 @@ func (b *Bench) samplePath(ctx context.Context, groups [][]int) (x pathSamples, 
 		bytes int64
 		mode  string
 	}{
-		{&x.tiny, tinyMessage, launch.Barrier},
-		{&x.pipelined, tinyMessage, launch.Blocking},
-		{&x.middle, middleMessage, launch.Barrier},
-		{&x.large, b.largeBytes(), launch.Barrier},
+		{&x.tiny, tinyMessage, record.Barrier},
+		{&x.pipelined, tinyMessage, record.Blocking},
+		{&x.middle, middleMessage, record.Barrier},
+		{&x.large, b.largeBytes(), record.Barrier},
 	} {
 		if *m.to, err = b.timeExchange(ctx, groups, m.bytes, m.mode); err != nil {
 			return x, err

@@ -109,7 +109,7 @@ func TestPairsFindSecondPort(t *testing.T) {
 	}
 	p.measure = func(_ context.Context, c Case) (record.Result, error) {
 		r := record.Result{
-			Scope: pairs.Scope, Run: "r", Hosts: []string{"na", "nb", "nc", "nd"}, Pairs: c.pairs, Bytes: c.bytes, Verbs: s.verbsOf(c),
+			Scope: record.PairScope, Run: "r", Hosts: []string{"na", "nb", "nc", "nd"}, Pairs: c.pairs, Bytes: c.bytes, Verbs: s.verbsOf(c),
 		}
 		if c.op == schedule.Broadcast {
 			r.Root = new(c.params.Root)

@@ -338,9 +338,6 @@ func Algorithms() []string {
 	return all
 }
 
-// BlockScope is the scope of cases whose groups are blocks of consecutive nodes.
-const BlockScope = record.BlockScope
-
 // BlockCase returns a case that runs op on all ranks of each block of k consecutive nodes, on all blocks at once.
 // Leftover nodes stay idle. With k = 1 the scope is intra; with a single block it is global.
 func (r *Request) BlockCase(nodes []launch.Node, k int, op schedule.Op, bytes int64) (Case, error) {
@@ -357,7 +354,7 @@ func (r *Request) BlockCase(nodes []launch.Node, k int, op schedule.Op, bytes in
 // CaseOfBlocks is BlockCase for any disjoint blocks of one size, each of ascending indices in nodes. Blocks of one
 // node must include all nodes.
 func (r *Request) CaseOfBlocks(nodes []launch.Node, blocks [][]int, op schedule.Op, bytes int64) (Case, error) {
-	c := Case{scope: BlockScope, op: op, auto: !r.OnNCCL(), nccl: r.OnNCCL(), bytes: bytes, customGroups: true}
+	c := Case{scope: record.BlockScope, op: op, auto: !r.OnNCCL(), nccl: r.OnNCCL(), bytes: bytes, customGroups: true}
 	c.dtype, c.redop = r.Dtype, r.Redop
 	k := len(blocks[0])
 	switch {
@@ -424,7 +421,7 @@ const (
 
 // PairCase returns a case that tests disjoint pairs at once, with bytes in each active direction.
 func (r *Request) PairCase(nodes []launch.Node, pairs []record.Pair, d Direction, bytes int64) (Case, error) {
-	c := Case{scope: launch.PairScope, op: schedule.Broadcast, auto: true, bytes: bytes, customGroups: true, pairs: pairs}
+	c := Case{scope: record.PairScope, op: schedule.Broadcast, auto: true, bytes: bytes, customGroups: true, pairs: pairs}
 	c.dtype, c.redop = r.Dtype, r.Redop
 	root := 0
 	switch d {
@@ -445,7 +442,7 @@ func (r *Request) PairCase(nodes []launch.Node, pairs []record.Pair, d Direction
 		}
 		c.groups = append(c.groups, []int{first[p.A] + p.Rail, first[p.B] + p.Rail})
 	}
-	if _, err := launch.GroupsOf(launch.CaseBody{Scope: launch.PairScope, Groups: append([][]int{}, c.groups...)}, nodes); err != nil {
+	if _, err := launch.GroupsOf(launch.CaseBody{Scope: record.PairScope, Groups: append([][]int{}, c.groups...)}, nodes); err != nil {
 		return c, err
 	}
 	c.count = elementCount(c.op, bytes, int64(r.Dtype.Size()), 2)

@@ -12,6 +12,7 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
+	"busbw/reports/record"
 )
 
 func nodes(ranks ...int) []launch.Node {
@@ -51,7 +52,7 @@ func request() *Request {
 	return &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"ring"},
 		Scopes: launch.Scopes(), Sizes: []int64{1024},
 		Dtype: reduce.Float, InPlace: []bool{false}, Warmup: -1, Aggregate: 1, Checks: 1,
-		Mode: launch.Barrier, Time: time.Millisecond, Settings: v}
+		Mode: record.Barrier, Time: time.Millisecond, Settings: v}
 }
 
 func TestCasesLeaveOutWithReason(t *testing.T) {

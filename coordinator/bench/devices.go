@@ -12,9 +12,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// DeviceScope is the scope of results that measure one device of one node.
-const DeviceScope = record.DeviceScope
-
 // maxDeviceTests bounds the number of tests accepted from one node.
 const maxDeviceTests = 4096
 
@@ -52,7 +49,7 @@ func (b *Bench) Devices(ctx context.Context, body launch.DevicesBody) (all []rec
 func (b *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.Result {
 	r := record.Result{
 		Format: record.Format, Run: b.Run, Launch: b.Launch, Verb: b.req.Verb, Op: textfmt.Clean(t.Test, 40),
-		Algorithm: "copy", Engine: record.NativeEngine, Scope: DeviceScope, Link: "pcie",
+		Algorithm: "copy", Engine: record.NativeEngine, Scope: record.DeviceScope, Link: "pcie",
 		Memory: textfmt.Clean(t.Memory, 20), Dtype: "uint8", Ranks: 1, Nodes: 1, Groups: 1, Bytes: bytes,
 		Count: bytes, Mode: record.Pipelined, Aggregate: 1,
 		Seconds: t.Seconds, Warmup: t.Warmup, Settled: t.Warmup > 0, Hosts: []string{b.Nodes[node].Host},
@@ -69,7 +66,7 @@ func (b *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.
 		r.Devices = append(r.Devices, record.Device{Name: textfmt.Clean(d.Name, 100), Port: d.Port, PCI: textfmt.Clean(d.PCI, 40)})
 	}
 	switch t.Test {
-	case launch.NICLoopback:
+	case record.NICLoopback:
 		r.Algorithm, r.Link = "rc", record.LinkVerbs
 		if t.LineGBps != nil && *t.LineGBps > 0 && !math.IsInf(*t.LineGBps, 0) {
 			r.Limit = &record.Limit{Name: record.LineRateLimit, GBps: *t.LineGBps, How: "port rate reported by the kernel"}
@@ -80,7 +77,7 @@ func (b *Bench) deviceResult(node int, t launch.DeviceTest, bytes int64) record.
 				r.Limit.Line = line
 			}
 		}
-	case launch.GPUToGPU:
+	case record.GPUToGPU:
 		r.Link = "cuda"
 		if p := t.Pair; p != nil {
 			r.Config[record.SourceGPU] = textfmt.Clean(p.Source, 200)

@@ -36,7 +36,7 @@ func TestRefineSeparatesGroups(t *testing.T) {
 			Limits:   func(_, _ string) pairs.Limits { return pairs.Limits{} }, Record: func(record.Result, int) error { return nil },
 		}
 		p.measure = func(_ context.Context, c Case) (record.Result, error) {
-			r := record.Result{Scope: pairs.Scope, Run: "r", Hosts: hosts, Pairs: c.pairs, Bytes: c.bytes}
+			r := record.Result{Scope: record.PairScope, Run: "r", Hosts: hosts, Pairs: c.pairs, Bytes: c.bytes}
 			if c.op == schedule.Broadcast {
 				r.Root = new(c.params.Root)
 			}

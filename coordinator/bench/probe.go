@@ -108,7 +108,7 @@ func (b *Bench) minTimes(ctx context.Context, c Case, times int) ([]float64, err
 		return nil, errProbeRefused
 	}
 	got, err := ask[launch.BatchReply](ctx, b, launch.KindBatch,
-		func(int) any { return launch.BatchBody{Iterations: times, Mode: launch.Barrier, Aggregate: 1} }, commandGrace)
+		func(int) any { return launch.BatchBody{Iterations: times, Mode: record.Barrier, Aggregate: 1} }, commandGrace)
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (n *warmingNode) Do(ctx context.Context, kind string, body func(int) any, t
 func timeWarming(t *testing.T, verb string, iterations int, seconds func(iteration int) float64) record.Result {
 	t.Helper()
 	n, res := &warmingNode{seconds: seconds}, record.Result{Memory: "cuda"}
-	req := &Request{Verb: verb, Mode: launch.Barrier, Time: 100 * time.Millisecond, Warmup: -1, Iterations: iterations, Aggregate: 1}
+	req := &Request{Verb: verb, Mode: record.Barrier, Time: 100 * time.Millisecond, Warmup: -1, Iterations: iterations, Aggregate: 1}
 	b := &Bench{Nodes: []launch.Node{{Host: "a", Ranks: 1}}, session: n, req: req}
 	if err := b.timeCase(t.Context(), Case{groups: [][]int{{0}}}, &res); err != nil {
 		t.Fatal(err)

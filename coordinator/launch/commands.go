@@ -228,14 +228,6 @@ func (b BatchBody) Samples() int {
 	return b.Iterations
 }
 
-// Timing modes.
-const (
-	Barrier      = record.Barrier
-	Pipelined    = record.Pipelined
-	Blocking     = record.Blocking
-	BarrierTimed = record.BarrierTimed
-)
-
 // BatchReply holds the times that the ranks of one node measured.
 type BatchReply struct {
 	Seconds []float64 `json:"seconds"`  // per sample: the time of one collective on the slowest local rank, or by Average

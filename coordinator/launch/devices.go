@@ -1,20 +1,9 @@
 package launch
 
-import (
-	"busbw/reports/record"
-)
+import "busbw/reports/record"
 
 // KindDevices makes all nodes test their own devices, one device at a time: DevicesBody → DevicesReply.
 const KindDevices = "devices"
-
-// Device tests, named as the operation of their results. In a loopback test a port sends to itself, which uses its
-// PCIe slot in both directions but no cable. A GPU copies to and from pinned host memory, and to each peer.
-const (
-	NICLoopback  = record.NICLoopback
-	HostToDevice = record.HostToDevice
-	DeviceToHost = record.DeviceToHost
-	GPUToGPU     = record.GPUToGPU
-)
 
 // DevicesBody requests the tests of a node's devices.
 type DevicesBody struct {

@@ -98,9 +98,6 @@ func RankRange(first, n int) []int {
 	return s
 }
 
-// PairScope is the scope of cases whose groups are pairs of nodes.
-const PairScope = record.PairScope
-
 // Ranks returns the total number of ranks.
 func Ranks(nodes []Node) (n int) {
 	for _, p := range nodes {

@@ -151,7 +151,7 @@ func (s *Session) Do(ctx context.Context, kind string, body func(node int) any, 
 			continue
 		}
 		last, alike = c, i == 0
-		a.isCollective = ok && c.Scope != PairScope
+		a.isCollective = ok && c.Scope != record.PairScope
 		b, err := json.Marshal(of)
 		if err != nil {
 			return nil, fmt.Errorf("command %q: %w", kind, err)
@@ -435,7 +435,7 @@ type ExportedResults struct {
 // Export saves a result for the workers that export metrics. It skips pair tests: there are thousands, and each node
 // takes part in few.
 func (s *Session) Export(r record.Result) {
-	if r.Scope == PairScope || r.Error != "" || len(r.Seconds) == 0 {
+	if r.Scope == record.PairScope || r.Error != "" || len(r.Seconds) == 0 {
 		return
 	}
 	r.Seconds, r.RankP50 = []float64{stats.Median(r.Seconds)}, nil

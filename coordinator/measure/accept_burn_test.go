@@ -126,7 +126,7 @@ func TestWrongCopyFailsItsNode(t *testing.T) {
 			if !ok || node != 2 {
 				return reply
 			}
-			devices.Tests = append(devices.Tests, launch.DeviceTest{Test: launch.GPUToGPU, Device: "GPU 0 to GPU 1", Memory: "cuda",
+			devices.Tests = append(devices.Tests, launch.DeviceTest{Test: record.GPUToGPU, Device: "GPU 0 to GPU 1", Memory: "cuda",
 				Wrong: new(int64(1)), Error: "wrong data"})
 			return devices
 		}

@@ -13,6 +13,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -247,7 +248,7 @@ func (a *acceptRun) reportUnusedPorts(hosts []string) {
 		if !a.networks[host].onSockets {
 			a.input.Findings = append(a.input.Findings, record.Finding{ID: findingid.Pairs, Verdict: record.Unknown, Node: host,
 				Subject: "its ports", Got: "NCCL's log shows no channel over them", Want: "channels of the RDMA network on both nodes of a pair",
-				Remedy: "run busbw run --engine nccl with " + profile.MNNVLVariable + "=0, and see which network it names"})
+				Remedy: "run busbw run --engine nccl with " + conclusion.MNNVLVariable + "=0, and see which network it names"})
 		}
 	}
 }

@@ -2,13 +2,14 @@ package measure
 
 import (
 	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 )
 
 // noteDomains records in how many NVLink domains NCCL has found each pair of a test. byNode is as from EffectiveByNode.
 func (a *acceptRun) noteDomains(r *record.Result, byNode []map[string]string) {
-	if byNode == nil || r.Config[profile.MNNVLVariable] == "0" {
+	if byNode == nil || r.Config[conclusion.MNNVLVariable] == "0" {
 		return
 	}
 	for _, pair := range r.Pairs {

@@ -116,7 +116,7 @@ func (o *AcceptOptions) usedNames() []string {
 	if o.Profile == nil || o.Profile.IsAuto() { // otherwise, that file may be the profile
 		names = append(names, autoProfileName)
 	}
-	return append(names, ManifestName)
+	return append(names, store.SweepManifest)
 }
 
 // writeFiles writes all report files. It continues after an error and returns all errors.

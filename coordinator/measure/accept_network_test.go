@@ -15,6 +15,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
 	"busbw/rdma/naming"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
@@ -45,7 +46,7 @@ func slowTrays(share float64, trays ...int) func([]int, int) float64 {
 	}
 }
 
-func isWithoutMNNVL(spec launch.Spec) bool { return spec.NCCL[profile.MNNVLVariable] == "0" }
+func isWithoutMNNVL(spec launch.Spec) bool { return spec.NCCL[conclusion.MNNVLVariable] == "0" }
 
 func isNetworkTest(c simcluster.Command) bool {
 	return isWithoutMNNVL(c.Spec) && c.Case.Op == networkOp.String()
@@ -137,7 +138,7 @@ func TestHealthyRacksPass(t *testing.T) {
 func expectLinksApart(t *testing.T, got *AcceptResult, onEFA bool) {
 	t.Helper()
 	for _, r := range readResults(t, filepath.Join(got.Dir, store.NetworkFile)) {
-		if r.Op != "all_gather" || r.Config[profile.MNNVLVariable] != "0" || !ncclpath.Of(r.Effective).OnlyRDMA() {
+		if r.Op != "all_gather" || r.Config[conclusion.MNNVLVariable] != "0" || !ncclpath.Of(r.Effective).OnlyRDMA() {
 			t.Errorf("in %s: %s with %v, %v", store.NetworkFile, r.Op, r.Config, r.Effective)
 		}
 	}
@@ -146,7 +147,7 @@ func expectLinksApart(t *testing.T, got *AcceptResult, onEFA bool) {
 		t.Fatal(err)
 	}
 	for _, r := range dir.Results {
-		if without := r.Config[profile.MNNVLVariable] == "0"; without != (onEFA && r.Scope == record.PairScope) {
+		if without := r.Config[conclusion.MNNVLVariable] == "0"; without != (onEFA && r.Scope == record.PairScope) {
 			t.Errorf("the directory stands for %s %s with %v", r.Scope, r.Op, r.Config)
 		}
 	}
@@ -331,7 +332,7 @@ func TestSiteSetsMNNVLEnable(t *testing.T) {
 		for _, onNodes := range []bool{false, true} {
 			t.Run(fmt.Sprint(value, onNodes), func(t *testing.T) {
 				if !onNodes {
-					t.Setenv(profile.MNNVLVariable, value)
+					t.Setenv(conclusion.MNNVLVariable, value)
 				}
 				synctest.Test(t, func(t *testing.T) {
 					sim, o := racksOf(t, naming.InfiniBand, 4)
@@ -345,7 +346,7 @@ func TestSiteSetsMNNVLEnable(t *testing.T) {
 					if isOff := value == "0"; missesNVLink != isOff || got.OK() == isOff || networkRows(got) != "4:19:pass 2:19:pass" {
 						t.Errorf("%s", screenOf(t, got.Report))
 					}
-					if screen := screenOf(t, got.Report); strings.Contains(screen, profile.MNNVLVariable) != missesNVLink {
+					if screen := screenOf(t, got.Report); strings.Contains(screen, conclusion.MNNVLVariable) != missesNVLink {
 						t.Errorf("the advice must name the variable exactly if NVLink is missed:\n%s", screen)
 					}
 				})
@@ -358,7 +359,7 @@ func TestPairsOnNCCLClearPortsOnlyOverThem(t *testing.T) {
 	logging := func(transports string, nodes ...int) func(*simcluster.Cluster) {
 		return func(sim *simcluster.Cluster) {
 			editLogs(sim, func(c simcluster.Command, node int, e map[string]string) {
-				if c.Case.Scope == launch.PairScope && slices.Contains(nodes, node) {
+				if c.Case.Scope == record.PairScope && slices.Contains(nodes, node) {
 					e[record.NCCLTransports] = transports
 				}
 			})

@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -67,7 +68,7 @@ func (a *acceptRun) request(p dataPath) (req *bench.Request, err error) {
 func ncclVariables(withoutMNNVL bool) map[string]string {
 	variables := settings.NCCLEnviron()
 	if withoutMNNVL {
-		variables[profile.MNNVLVariable] = "0"
+		variables[conclusion.MNNVLVariable] = "0"
 	}
 	return variables
 }

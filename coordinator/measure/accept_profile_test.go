@@ -137,9 +137,9 @@ func (n nodeType) cluster(t *testing.T, nodes int, share func(node, port int) fl
 			}
 		case launch.DevicesReply:
 			for _, test := range r.Tests {
-				if test.Test == launch.GPUToGPU {
+				if test.Test == record.GPUToGPU {
 					scale(test.Seconds, 450/max(n.nvlink, 25))
-				} else if test.Test != launch.NICLoopback && n.isRack() {
+				} else if test.Test != record.NICLoopback && n.isRack() {
 					scale(test.Seconds, 55.0/190)
 				}
 			}

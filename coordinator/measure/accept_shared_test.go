@@ -42,7 +42,7 @@ func sharedProblems() []sharedProblem {
 				devices, _ := reply.(launch.DevicesReply)
 				for _, test := range devices.Tests {
 					for i := range test.Seconds {
-						if test.Test == launch.GPUToGPU && node < nodes {
+						if test.Test == record.GPUToGPU && node < nodes {
 							test.Seconds[i] *= 370 / 330.5
 						}
 					}

@@ -278,12 +278,12 @@ func (a *acceptRun) needNoDeviceTest() bool {
 // dropNodesWithoutRDMA removes the nodes without a usable RDMA port, unless no node has one, or the command turns RDMA off.
 // A single such node would force all traffic onto TCP, and the results would say nothing about the others.
 func (a *acceptRun) dropNodesWithoutRDMA(members []cluster.Member, d *deviceRun) []cluster.Member {
-	with := sliceutil.Filter(members, func(m cluster.Member) bool { return d.untested[m.Host][launch.NICLoopback] == "" })
+	with := sliceutil.Filter(members, func(m cluster.Member) bool { return d.untested[m.Host][record.NICLoopback] == "" })
 	if len(with) == 0 || len(with) == len(members) || ncclenv.From(a.req.Settings).IB.Disable {
 		return members
 	}
 	for _, m := range members {
-		if why := d.untested[m.Host][launch.NICLoopback]; why != "" {
+		if why := d.untested[m.Host][record.NICLoopback]; why != "" {
 			fmt.Fprintf(a.Errs, "node %s is excluded from the remaining stages, because it lacks RDMA: %s\n", m.Host, why)
 			f := record.Finding{Verdict: record.Fail, Node: m.Host, Subject: "RDMA ports", Got: why,
 				Want: fmt.Sprintf("a usable port, as on %d of %d nodes", len(with), len(members))}

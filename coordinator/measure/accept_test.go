@@ -91,7 +91,7 @@ func stagesOf(a *AcceptResult) string {
 func withoutRDMA(node int) func(simcluster.Command, int, any) any {
 	return func(c simcluster.Command, n int, reply any) any {
 		if c.Kind == launch.KindDevices && n == node {
-			return launch.DevicesReply{None: []launch.NoDevice{{Test: launch.NICLoopback, Why: "no active port"}}}
+			return launch.DevicesReply{None: []launch.NoDevice{{Test: record.NICLoopback, Why: "no active port"}}}
 		}
 		return reply
 	}
@@ -291,7 +291,7 @@ func TestHiddenPortsAreNoFaultOfTheNode(t *testing.T) {
 			sim, o := newCluster(t, 6, 2), newAcceptOptions(t)
 			sim.EditReply = func(c simcluster.Command, node int, reply any) any {
 				if c.Kind == launch.KindDevices && node == 2 {
-					return launch.DevicesReply{None: []launch.NoDevice{{Test: launch.NICLoopback, Why: "no port can be used", Hidden: hidden}}}
+					return launch.DevicesReply{None: []launch.NoDevice{{Test: record.NICLoopback, Why: "no port can be used", Hidden: hidden}}}
 				}
 				return reply
 			}

@@ -16,7 +16,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
-	"busbw/coordinator/profile"
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
@@ -127,7 +127,7 @@ func (n *unsteadyCounts) add(f *changingFabric, got *AcceptResult) {
 	n.wronged += stats.Bit(slices.ContainsFunc(got.Statuses(), func(s accept.NodeStatus) bool {
 		return s.Node != host && s.Status == accept.Failed
 	}))
-	n.gpuDirect += stats.Bit(slices.ContainsFunc(got.Diagnoses, func(d accept.Diagnosis) bool {
+	n.gpuDirect += stats.Bit(slices.ContainsFunc(got.Diagnoses, func(d record.Diagnosis) bool {
 		return strings.Contains(d.Cause, "GPUDirect")
 	}))
 }
@@ -387,7 +387,7 @@ func TestLongRoundsOfARackUseTheNetwork(t *testing.T) {
 		got := mustAccept(t, sim, o)
 		expectOutcome(t, got, passes)
 		long := readResults(t, filepath.Join(got.Dir, "pairs-long.jsonl.zst"))
-		onPorts := sliceutil.Count(long, func(r record.Result) bool { return r.Config[profile.MNNVLVariable] == "0" })
+		onPorts := sliceutil.Count(long, func(r record.Result) bool { return r.Config[conclusion.MNNVLVariable] == "0" })
 		if onPorts == 0 || onPorts != len(long) {
 			t.Errorf("%d of %d tests had NVLink between nodes turned off", onPorts, len(long))
 		}

@@ -16,6 +16,7 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -37,7 +38,7 @@ func intrude(t *testing.T, h simcluster.History, sim *simcluster.Cluster, second
 			return nil
 		}
 		other := &simcluster.Cluster{Nodes: h.Nodes, Ranks: h.Ranks, Fail: func(simcluster.Command) error { return errInjected }}
-		if err := second(setupOn(other, io.Discard)); !errors.Is(err, store.ErrLocked) {
+		if err := second(setupOn(other, io.Discard)); !errors.Is(err, atomicfile.ErrLocked) {
 			t.Errorf("a second command was not refused: %v", err)
 		}
 		return nil

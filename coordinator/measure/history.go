@@ -9,6 +9,7 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
+	"busbw/reports/atomicfile"
 	"busbw/reports/nodename"
 	"busbw/reports/record"
 	"busbw/reports/store"
@@ -25,8 +26,8 @@ func openHistory(name string) (*resultFile, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		w, err = store.Create(name)
-	case errors.Is(err, store.ErrLocked):
-		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --output", name, store.ErrLocked)
+	case errors.Is(err, atomicfile.ErrLocked):
+		err = fmt.Errorf("history %s: %w; stop that watch, or choose another --output", name, atomicfile.ErrLocked)
 	}
 	return &resultFile{StoredFile: StoredFile{Path: name}, w: w, stored: kept}, err
 }

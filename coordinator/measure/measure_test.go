@@ -14,7 +14,6 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
-	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
@@ -62,7 +61,7 @@ func newRequest(t *testing.T, verb string, env ...string) *bench.Request {
 	return &bench.Request{
 		Verb: verb, Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"ring"}, Scopes: []string{record.GlobalScope},
 		Sizes: []int64{1 << 10, 4 << 10, 16 << 10}, Dtype: reduce.Float, Redop: reduce.Sum, InPlace: []bool{false},
-		Iterations: 10, Time: time.Millisecond, Warmup: 1, Aggregate: 1, Checks: 1, Mode: launch.Barrier, Settings: values,
+		Iterations: 10, Time: time.Millisecond, Warmup: 1, Aggregate: 1, Checks: 1, Mode: record.Barrier, Settings: values,
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
-	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
@@ -103,7 +102,7 @@ func (f PairOptions) storedLimits() (*record.PairLimits, error) {
 // request returns the request for a command's pair tests, with the settings of the environment.
 func (f PairTests) request(verb string) (*bench.Request, error) {
 	r := &bench.Request{Verb: verb, Dtype: reduce.Float, Redop: reduce.Sum, Time: f.Time, Warmup: 2,
-		Aggregate: 1, Checks: 1, Mode: launch.Barrier, Rotate: true, Huge: true, Layout: f.Layout}
+		Aggregate: 1, Checks: 1, Mode: record.Barrier, Rotate: true, Huge: true, Layout: f.Layout}
 	if f.Engine == record.NCCLEngine {
 		return r, nil // NCCL judges its variables itself
 	}

@@ -192,8 +192,8 @@ func makeOutputDir(dir, flag string) (release func(), err error) {
 		return nil, fmt.Errorf("%w; choose another directory with %s", err, flag)
 	}
 	lock, err := atomicfile.Lock(name, os.O_CREATE)
-	if errors.Is(err, store.ErrLocked) {
-		return nil, fmt.Errorf("directory %s: %w; stop that command, or let it finish", dir, store.ErrLocked)
+	if errors.Is(err, atomicfile.ErrLocked) {
+		return nil, fmt.Errorf("directory %s: %w; stop that command, or let it finish", dir, atomicfile.ErrLocked)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot write results to %s: %w; choose another directory with %s", whole, store.WithoutPath(err), flag)

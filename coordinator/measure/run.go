@@ -15,9 +15,9 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
+	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
-	"busbw/reports/store"
 	"busbw/reports/textfmt"
 )
 
@@ -58,7 +58,7 @@ type Outcome struct {
 func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	id := NewID()
 	file, err := openResults(id, o.Output, o.Resume)
-	if errors.Is(err, fs.ErrExist) && !errors.Is(err, store.ErrLocked) {
+	if errors.Is(err, fs.ErrExist) && !errors.Is(err, atomicfile.ErrLocked) {
 		return out, fmt.Errorf("%w, or continue its run with --resume %s", err, textfmt.ShellQuote(o.Output))
 	}
 	if err != nil {

@@ -158,7 +158,7 @@ func TestSlowCableOfASharedPort(t *testing.T) {
 			sim, o := gpuAcceptance(t, 6, ranks, "")
 			sim.PortOf, sim.SlowPorts = twoRanksPerPort, map[simcluster.Port]float64{{Node: 2}: 0.5}
 			got := mustAccept(t, sim, o).Report.Diagnoses
-			isOther := func(d accept.Diagnosis) bool { return d.Node != "gpu002" || !strings.HasPrefix(d.Cause, "cable") }
+			isOther := func(d record.Diagnosis) bool { return d.Node != "gpu002" || !strings.HasPrefix(d.Cause, "cable") }
 			if len(got) == 0 || slices.ContainsFunc(got, isOther) {
 				t.Errorf("expected the cable of gpu002: %+v", got)
 			}

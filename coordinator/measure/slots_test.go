@@ -55,7 +55,7 @@ func (s slottedNodes) cluster(t *testing.T, nodes int) (*simcluster.Cluster, Acc
 		if r, ok := reply.(launch.DevicesReply); ok {
 			for i := range r.Tests {
 				for port := range s.lanes {
-					if test := &r.Tests[i]; test.Test == launch.NICLoopback && test.Devices[0].Name == simcluster.NIC(port).Name {
+					if test := &r.Tests[i]; test.Test == record.NICLoopback && test.Devices[0].Name == simcluster.NIC(port).Name {
 						test.SlotGbps = built(port)
 					}
 				}

@@ -83,7 +83,7 @@ func TestValuesOfARun(t *testing.T) {
 		q := newRequest(t, record.RunVerb, "NCCL_IB_TC=106")
 		q.Ops, q.Dtype, q.Redop, q.Root, q.InPlace = []schedule.Op{schedule.Reduce}, reduce.Double, reduce.Max, 5, []bool{true}
 		q.Sizes, q.Iterations, q.Warmup, q.Aggregate, q.Checks, q.Unalign = []int64{960, 9600}, 11, 13, 7, 9, 8
-		q.Mode, q.Rotate, q.Given = launch.BarrierTimed, true, []string{"NCCL_IB_TC"}
+		q.Mode, q.Rotate, q.Given = record.BarrierTimed, true, []string{"NCCL_IB_TC"}
 		o.Request = q
 		setup, sent := tapCluster(sim)
 		out, err := Run(t.Context(), setup, o)
@@ -95,11 +95,11 @@ func TestValuesOfARun(t *testing.T) {
 		expectFields(t, "case", *sent[launch.KindCase].(*launch.CaseBody), launch.CaseBody{Op: "reduce", Dtype: "double", Redop: "max",
 			Root: 5, Count: 1200, InPlace: true, Rotate: true, Unalign: 8})
 		expectFields(t, "check", sent[launch.KindCheck].(launch.CheckBody), launch.CheckBody{Rounds: 9})
-		expectFields(t, "batch", sent[launch.KindBatch].(launch.BatchBody), launch.BatchBody{Mode: launch.BarrierTimed, Aggregate: 7})
+		expectFields(t, "batch", sent[launch.KindBatch].(launch.BatchBody), launch.BatchBody{Mode: record.BarrierTimed, Aggregate: 7})
 		for name, r := range map[string]record.Result{"stored": readResults(t, o.Output)[3], "returned": out.Results[3]} {
 			expectFields(t, name, r, record.Result{Launch: 1, Verb: record.RunVerb, Planned: 4, Op: "reduce",
 				Dtype: "double", Redop: "max", Root: new(5), Ranks: 12, Nodes: 3, Groups: 1, Bytes: 9600, Count: 1200, InPlace: true,
-				Unalign: 8, Mode: launch.BarrierTimed, Aggregate: 7, Warmup: 13, Minimum: 17.5, Source: "busbw 1.2",
+				Unalign: 8, Mode: record.BarrierTimed, Aggregate: 7, Warmup: 13, Minimum: 17.5, Source: "busbw 1.2",
 				Hosts: []string{"gpu000", "gpu001", "gpu002"}})
 			expectValue(t, name+": run", r.Run, spec.Run)
 			expectValue(t, name+": iterations", len(r.Seconds), 11)

@@ -41,23 +41,19 @@ type Manifest struct {
 	Began      time.Time           `json:"began"`
 }
 
-// ManifestName is the name of the manifest in a sweep's directory.
-const ManifestName = store.SweepManifest
-
 // The files that a sweep derives from its results.
 const (
-	SweepPageName  = store.PageFile
 	TunerName      = "nccl_tuner.conf" // the default of NCCL's CSV tuner plugin
 	NextMatrixName = "next.yaml"       // the variants of its follow-up; flags could express neither a baseline nor a value with a comma
 )
 
 // checkNewDir returns an error if the directory of a new sweep has a name that the sweep may write.
 func (s *SweepResult) checkNewDir() error {
-	if checkUnused(s.Dir, []string{ManifestName}) != nil {
+	if checkUnused(s.Dir, []string{store.SweepManifest}) != nil {
 		return UsageError{fmt.Errorf("%s already holds a sweep: continue it with --resume %s, or choose another --output",
 			s.Dir, textfmt.ShellQuote(s.Dir))}
 	}
-	names := append([]string{SweepPageName, TunerName, NextMatrixName}, variantPaths("", s.Manifest.Variants)...)
+	names := append([]string{store.PageFile, TunerName, NextMatrixName}, variantPaths("", s.Manifest.Variants)...)
 	entries, err := os.ReadDir(s.Dir)
 	if err != nil {
 		return err
@@ -72,9 +68,9 @@ func (s *SweepResult) checkNewDir() error {
 
 // ReadManifest reads and validates the manifest of the sweep in dir.
 func ReadManifest(dir string) (*Manifest, error) {
-	text, err := settings.ReadFile(filepath.Join(dir, ManifestName))
+	text, err := settings.ReadFile(filepath.Join(dir, store.SweepManifest))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s holds no sweep (no %s)", dir, ManifestName)
+		return nil, fmt.Errorf("%s holds no sweep (no %s)", dir, store.SweepManifest)
 	}
 	if err != nil {
 		return nil, err
@@ -85,21 +81,21 @@ func ReadManifest(dir string) (*Manifest, error) {
 func parseManifest(dir string, text []byte) (_ *Manifest, err error) {
 	var m Manifest
 	if err := json.Unmarshal(text, &m); err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, ManifestName), err)
+		return nil, fmt.Errorf("%s: %w", filepath.Join(dir, store.SweepManifest), err)
 	}
 	if m.Format != 1 || len(m.Variants) < 2 || m.Launches < 1 || m.Launches > 1000 || m.AALaunches < 0 || m.AALaunches > 1000 {
-		return nil, fmt.Errorf("%s is not a manifest that this release can read", filepath.Join(dir, ManifestName))
+		return nil, fmt.Errorf("%s is not a manifest that this release can read", filepath.Join(dir, store.SweepManifest))
 	}
 	if (len(m.Workload) > 0) != (m.Flags["workload"] != nil) {
-		return nil, fmt.Errorf("%s has only one of the flag --workload and its cases", filepath.Join(dir, ManifestName))
+		return nil, fmt.Errorf("%s has only one of the flag --workload and its cases", filepath.Join(dir, store.SweepManifest))
 	}
 	if m.Engine != "" && !slices.Contains(settings.Engines(), m.Engine) {
 		return nil, fmt.Errorf("%s: unknown engine %.40q; the engines are %s",
-			filepath.Join(dir, ManifestName), m.Engine, strings.Join(settings.Engines(), ", "))
+			filepath.Join(dir, store.SweepManifest), m.Engine, strings.Join(settings.Engines(), ", "))
 	}
 	for i, v := range m.Variants {
 		if m.Variants[i].Settings, err = settings.Effective(m.Engine, v.Settings); err != nil {
-			return nil, fmt.Errorf("%s: %s: %w", filepath.Join(dir, ManifestName), v.Name, err)
+			return nil, fmt.Errorf("%s: %s: %w", filepath.Join(dir, store.SweepManifest), v.Name, err)
 		}
 	}
 	m.migrate()
@@ -114,7 +110,7 @@ func (m *Manifest) write(dir string) error {
 	if err != nil {
 		return err
 	}
-	return atomicfile.Create(filepath.Join(dir, ManifestName), atomicfile.Text(append(text, '\n')))
+	return atomicfile.Create(filepath.Join(dir, store.SweepManifest), atomicfile.Text(append(text, '\n')))
 }
 
 // variantFile holds the results of one variant, or of the A/A launches.

@@ -11,6 +11,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -248,7 +249,7 @@ func TestHalvedHistoryKeepsAbsences(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := DriftLog(readResults(t, file.Path))
-	if _, err := openHistory(file.Path); log.Rounds() != 5 || !log.Gone("a") || log.Gone("b") || !errors.Is(err, store.ErrLocked) {
+	if _, err := openHistory(file.Path); log.Rounds() != 5 || !log.Gone("a") || log.Gone("b") || !errors.Is(err, atomicfile.ErrLocked) {
 		t.Errorf("%d rounds, gone: %+v; a second watch: %v", log.Rounds(), log.Absences(), err)
 	}
 }

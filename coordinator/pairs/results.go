@@ -13,9 +13,6 @@ import (
 	"busbw/reports/textfmt"
 )
 
-// Scope is the scope of the results of pair tests.
-const Scope = record.PairScope
-
 // ErrNoPairs means that the results contain no pair tests.
 var ErrNoPairs = errors.New("the results contain no pair tests (busbw pairs writes them)")
 
@@ -116,7 +113,9 @@ func samplesOf(r record.Result) (samples []Sample) {
 // lastLaunch returns the pair tests of the last launch that has any.
 func lastLaunch(results []record.Result) (tests []record.Result) {
 	for i := len(results) - 1; i >= 0; i-- {
-		if r := &results[i]; r.Scope == Scope && len(r.Pairs) > 0 && (tests == nil || r.Run == tests[0].Run && r.Launch == tests[0].Launch) {
+		r := &results[i]
+		isOfLastLaunch := tests == nil || r.Run == tests[0].Run && r.Launch == tests[0].Launch
+		if r.Scope == record.PairScope && len(r.Pairs) > 0 && isOfLastLaunch {
 			tests = append(tests, *r)
 		}
 	}
@@ -200,7 +199,7 @@ func isHistory(r *record.Result) bool { return r.Verb == record.WatchVerb || r.V
 // nodes, since each covers only some. It leaves out tests of an earlier kind, and returns other results unchanged.
 func newestOfHistory(results []record.Result) []record.Result {
 	i := len(results) - 1
-	for i >= 0 && (results[i].Scope != Scope || len(results[i].Pairs) == 0) {
+	for i >= 0 && (results[i].Scope != record.PairScope || len(results[i].Pairs) == 0) {
 		i--
 	}
 	if i < 0 || !isHistory(&results[i]) {
@@ -222,7 +221,7 @@ func newestOfHistory(results []record.Result) []record.Result {
 	var out []record.Result
 	for _, r := range slices.Backward(results[:i+1]) {
 		timed := r.Error == "" && len(r.RankP50) == 2*len(r.Pairs)
-		if r.Scope != Scope || r.Root == nil || !timed && len(r.PortFaults) == 0 || KindOfResult(r) != kind {
+		if r.Scope != record.PairScope || r.Root == nil || !timed && len(r.PortFaults) == 0 || KindOfResult(r) != kind {
 			continue
 		}
 		var ps []record.Pair

@@ -15,7 +15,7 @@ import (
 func TestFromResults(t *testing.T) {
 	one, wrong := 1, int64(3)
 	result := func(launch int, hosts []string, bytes int64, root *int, seconds float64) record.Result {
-		return record.Result{Run: "r", Launch: launch, Scope: Scope, Hosts: hosts, Bytes: bytes,
+		return record.Result{Run: "r", Launch: launch, Scope: record.PairScope, Hosts: hosts, Bytes: bytes,
 			Root: root, Pairs: []record.Pair{{A: 0, B: 1, Rail: 2}}, RankP50: []float64{seconds / 2, seconds}}
 	}
 	bad := result(1, []string{"a", "c"}, 1<<20, nil, 1)
@@ -41,7 +41,7 @@ func TestFromResults(t *testing.T) {
 }
 
 func streamResult(op, memory string, bytes int64, seconds float64) record.Result {
-	return record.Result{Run: "r", Scope: Scope, Hosts: []string{"a", "b"}, Op: op, Link: record.LinkVerbs, Memory: memory,
+	return record.Result{Run: "r", Scope: record.PairScope, Hosts: []string{"a", "b"}, Op: op, Link: record.LinkVerbs, Memory: memory,
 		Bytes: bytes, Root: new(0), Pairs: []record.Pair{{A: 0, B: 1}}, RankP50: []float64{seconds, seconds}}
 }
 
@@ -231,7 +231,7 @@ func TestHistoryKeepsTheNewestThreeTests(t *testing.T) {
 		for i := range results {
 			results[i].Verb, results[i].Run, results[i].Launch = verb, fmt.Sprint(i), i
 		}
-		return append(results, record.Result{Scope: Scope}, record.Result{Scope: "global", Pairs: []record.Pair{{B: 1}}})
+		return append(results, record.Result{Scope: record.PairScope}, record.Result{Scope: "global", Pairs: []record.Pair{{B: 1}}})
 	}
 	const newest = "0>1/0=2! 0>1/0=3! 0>1/0=4!]"
 	swap, back := func(r *record.Result) { slices.Reverse(r.Hosts) }, func(r *record.Result) { r.Root = new(1) }

@@ -135,7 +135,7 @@ func TestRandomDipsFailNoPort(t *testing.T) {
 
 func TestBandwidthIsBytesOverTime(t *testing.T) {
 	for want, means := range map[float64][]float64{4: nil, 2: {0.5, 0.5}} {
-		table, _, err := FromResults([]record.Result{{Scope: Scope, Hosts: []string{"a", "b"}, Pairs: []record.Pair{{A: 0, B: 1}},
+		table, _, err := FromResults([]record.Result{{Scope: record.PairScope, Hosts: []string{"a", "b"}, Pairs: []record.Pair{{A: 0, B: 1}},
 			Bytes: 1e9, RankP50: []float64{0.25, 0.25}, RankMean: means}})
 		if err != nil {
 			t.Fatal(err)

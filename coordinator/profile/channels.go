@@ -1,10 +1,5 @@
 package profile
 
-import "busbw/reports/conclusion"
-
-// MNNVLVariable turns NVLink between nodes off if it is 0.
-const MNNVLVariable = conclusion.MNNVLVariable
-
 // SocketsRemedy is the remedy if NCCL uses sockets on nodes whose RDMA ports work.
 const SocketsRemedy = "find out why NCCL does not use the RDMA ports: check NCCL_NET, NCCL_IB_DISABLE and NCCL_IB_HCA, " +
 	"libibverbs, and the network plugin (on EFA, aws-ofi-nccl and FI_PROVIDER)"

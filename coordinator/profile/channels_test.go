@@ -3,6 +3,7 @@ package profile
 import (
 	"testing"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 )
@@ -65,7 +66,7 @@ func TestPairOverNVLinkMeetsNoLimitOfPorts(t *testing.T) {
 
 func TestLearnKeepsTheNetworkFromNVLink(t *testing.T) {
 	nvlink, network := loggedOver("P2P/MNNVL", "all_gather", 2, 680), loggedOver("NET/IB/0", "all_gather", 2, 190)
-	network.Config = map[string]string{MNNVLVariable: "0"}
+	network.Config = map[string]string{conclusion.MNNVLVariable: "0"}
 	for _, r := range []*record.Result{&nvlink, &network} {
 		r.Seconds, r.Source = []float64{1}, "busbw"
 	}

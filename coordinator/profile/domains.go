@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -41,7 +42,7 @@ func (p *Profile) domainOf(g *measurement, domains map[string]string) string {
 		return InsideDomain
 	case p.areFullDomains(sizes):
 		return BetweenDomains
-	case len(sizes) > 1, g.result.Config[MNNVLVariable] == "0":
+	case len(sizes) > 1, g.result.Config[conclusion.MNNVLVariable] == "0":
 		return ""
 	case g.nodes <= p.domainNodes():
 		return InsideDomain

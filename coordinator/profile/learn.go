@@ -13,6 +13,7 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/reports/stats"
@@ -108,7 +109,7 @@ func largestSizes(results []record.Result) [][]record.Result {
 	// A limit does not say which link it is for, so one that was learned from both would fit neither.
 	anyOverNVLink := slices.ContainsFunc(results, func(r record.Result) bool { return r.Nodes > 1 && ncclpath.Of(r.Effective).NVLink })
 	for _, r := range results {
-		if !isLearnable(&r) || anyOverNVLink && r.Config[MNNVLVariable] == "0" {
+		if !isLearnable(&r) || anyOverNVLink && r.Config[conclusion.MNNVLVariable] == "0" {
 			continue
 		}
 		k := key{r.Op, r.Scope, r.Memory, r.Engine, r.Link, r.Ranks}

@@ -266,7 +266,7 @@ func (p *Profile) unjudgedOverNVLink(measurements []measurement, judged map[test
 			if !ncclpath.Of(g.result.Effective).NVLink {
 				f.Got = "not judged: it is faster than the ports of a tray, so it is taken as NVLink, and its limit is for the network"
 			}
-			f.Remedy = "to measure the network, repeat the test with " + MNNVLVariable + "=0"
+			f.Remedy = "to measure the network, repeat the test with " + conclusion.MNNVLVariable + "=0"
 			out, judged[testOf(g.result)] = append(out, f), true
 		}
 	}

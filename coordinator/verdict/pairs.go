@@ -33,7 +33,7 @@ type PairJudge struct {
 type PairTable struct {
 	accept.Input
 	Unmeasured, Alone []record.Finding // about nodes without results, and about each node's own devices
-	Why, Elsewhere    []accept.Diagnosis
+	Why, Elsewhere    []record.Diagnosis
 	End               conclusion.Conclusion
 	Name              string // tells it from other tables
 
@@ -176,7 +176,7 @@ func (f *PairJudge) explain(j judgedTable, own pairRecords) PairTable {
 	}
 	e.End = accept.ConcludePairs(e.Input)
 	gaps.conclude(&e.End)
-	e.Why = slices.DeleteFunc(e.Why, func(d accept.Diagnosis) bool { return d.Cause == accept.UnknownCause })
+	e.Why = slices.DeleteFunc(e.Why, func(d record.Diagnosis) bool { return d.Cause == accept.UnknownCause })
 	if own.ended != "" {
 		e.End.MarkIncomplete(own.ended)
 	}

@@ -81,7 +81,7 @@ func passesOnlyByPeers(r *pairs.Report, tests []record.Result) bool {
 func bandwidthTests(results []record.Result) (tests []record.Result) {
 	kind := pairs.KindOf(results)
 	for _, r := range slices.Backward(results) {
-		isOfTable := r.Scope == pairs.Scope && r.Error == "" && pairs.KindOfResult(r) == kind
+		isOfTable := r.Scope == record.PairScope && r.Error == "" && pairs.KindOfResult(r) == kind
 		if isOfTable && (tests == nil || r.Run == tests[0].Run && r.Launch == tests[0].Launch) {
 			tests = append(tests, r)
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
 )
@@ -15,7 +14,7 @@ func (f *PairJudge) adoptStored(results []record.Result) (lineGBps float64, note
 	var latest *record.Result
 	f.Bytes = 0 // the size that was measured selects the limit
 	for i := range results {
-		if r := &results[i]; r.Scope == pairs.Scope {
+		if r := &results[i]; r.Scope == record.PairScope {
 			f.Bytes = max(f.Bytes, r.Bytes)
 			if latest == nil || !r.Time.Before(latest.Time) {
 				latest = r

@@ -75,7 +75,7 @@ func (t *Text) addChecks(found []record.Finding) (more int) {
 func (t *Text) isWithinNodes() bool {
 	// Containers on several nodes may have one name.
 	usesNetwork := slices.ContainsFunc(t.Findings, func(f record.Finding) bool { return f.ID == findingid.NCCLNetwork })
-	return len(t.Runs) > 0 && !usesNetwork && sliceutil.All(t.Runs, func(w Run) bool {
+	return len(t.Runs) > 0 && !usesNetwork && sliceutil.All(t.Runs, func(w parser.TestRun) bool {
 		return isNCCLTests(&w) && w.Rows > 0 && len(w.Hosts) == 1 && w.RanksFrom == parser.Listed
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"busbw/reports/conclusion"
+	"busbw/reports/imports/parser"
 	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -56,7 +57,7 @@ func (e *Ends) Add(t *Text) {
 	}
 	for i := range t.Runs {
 		w := &t.Runs[i]
-		if w.State == Unreadable && e.unreadable == nil {
+		if w.State == parser.Unreadable && e.unreadable == nil {
 			e.unreadable = fmt.Errorf("%s:%d: no row of this test's table could be read", t.Name, w.Line)
 		}
 		if e.irregular == "" && w.Irregular != "" {
@@ -66,19 +67,19 @@ func (e *Ends) Add(t *Text) {
 		if w.Failed {
 			e.wrongRuns = append(e.wrongRuns, w.Run)
 		}
-		if w.State == Hang || w.State == Failed {
+		if w.State == parser.Hang || w.State == parser.Failed {
 			e.broken = append(e.broken, textfmt.Sanitize(t.Name, 200))
 		}
 		switch w.State {
-		case Hang:
+		case parser.Hang:
 			e.hung++
-		case Failed:
+		case parser.Failed:
 			e.failed++
-		case NoSummary:
+		case parser.NoSummary:
 			e.truncated++
-		case Partial:
+		case parser.Partial:
 			e.partial++
-		case Unreadable, Summary:
+		case parser.Unreadable, parser.Summary:
 			e.unread++
 		}
 	}

@@ -102,7 +102,7 @@ func (t *Text) headline() string {
 }
 
 // describeRanks returns the size of a run in words.
-func describeRanks(w *Run) string {
+func describeRanks(w *parser.TestRun) string {
 	s := parser.FormatRanks("", w.Ranks[0], w.Ranks[1])
 	if s == "" {
 		return "an unknown number of ranks"
@@ -117,7 +117,7 @@ func describeRanks(w *Run) string {
 const maxRepeated = 4
 
 // describeRun writes the lines of a run, without the notes that are printed elsewhere.
-func describeRun(b *strings.Builder, w *Run, number int, elsewhere func(note string) bool) {
+func describeRun(b *strings.Builder, w *parser.TestRun, number int, elsewhere func(note string) bool) {
 	op := cmp.Or(w.Op, "operation unknown")
 	fmt.Fprintf(b, "  %d  %s, %s", number, op, describeRanks(w))
 	if w.RanksFrom != "" && w.RanksFrom != parser.Listed {

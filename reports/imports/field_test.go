@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 )
 
@@ -57,77 +58,77 @@ var fieldCases = []struct {
 	warnings string
 }{
 	{"two-worlds-no-mpi-build.txt",
-		[]runSummary{{"all_reduce", 2, "node-a", 2, Partial, 1.7535, 0, "rows are missing"},
-			{"all_reduce", 2, "node-b", 2, Partial, 1.6796, 0, ""}}, 8, []rowFields{
+		[]runSummary{{"all_reduce", 2, "node-a", 2, parser.Partial, 1.7535, 0, "rows are missing"},
+			{"all_reduce", 2, "node-b", 2, parser.Partial, 1.6796, 0, ""}}, 8, []rowFields{
 			{1, 268435456, false, 55270, 4.86, 4.86, 0}, {2, 268435456, false, 59440, 4.52, 4.52, 0},
 			{1, 134217728, false, 27666, 4.85, 4.85, 0}, {2, 134217728, true, 29873, 4.49, 4.49, 0},
 		}, "separate-worlds 2 separate runs of 2 ranks, not one of 4|MPI=1", ""},
-	{"time-in-milliseconds-2017-format.txt", []runSummary{{"", 1, "", 1, Complete, 0, 0, "times are in ms|one rank"},
-		{"", 1, "", 0, NoSummary, -1, -1, "none of its rows"}}, 2, []rowFields{
+	{"time-in-milliseconds-2017-format.txt", []runSummary{{"", 1, "", 1, parser.Complete, 0, 0, "times are in ms|one rank"},
+		{"", 1, "", 0, parser.NoSummary, -1, -1, "none of its rows"}}, 2, []rowFields{
 		{1, 134217728, false, 2237, 60, 0, 0}, {1, 134217728, true, 1, 139715.53, 0, 0},
 	}, "separate-worlds 2 separate runs of 1 rank", ""},
 	{"allgather-4gib-wrong-but-fast.txt",
-		[]runSummary{{"all_gather", 8, "", 1, Complete, 128.942, 2, "FAILED|already includes the bus factor"}}, 2, []rowFields{
+		[]runSummary{{"all_gather", 8, "", 1, parser.Complete, 128.942, 2, "FAILED|already includes the bus factor"}}, 2, []rowFields{
 			{1, 4294967296, false, 29122, 129.05, 129.05, 1}, {1, 4294967296, true, 29169, 128.84, 128.84, 1}}, "", ""},
-	{"one-gpu-alltoall-na.txt", []runSummary{{"alltoall", 1, "bench-01", 1, Complete, 0, 0, "one rank"}}, 2, []rowFields{
+	{"one-gpu-alltoall-na.txt", []runSummary{{"alltoall", 1, "bench-01", 1, parser.Complete, 0, 0, "one rank"}}, 2, []rowFields{
 		{1, 33554432, false, 19.56, 1715.44, 0, 0}, {1, 33554432, true, 0.78, 43046.10, 0, -1}}, "", ""},
 	{"hash-stripped-truncated-mid-row.txt",
-		[]runSummary{{"", 1, "nccl-00aa11bb22cc33dd44ee55ff66aa77bb-1700000000-worker-0", 0, NoSummary, -1, -1, "no complete row"}},
+		[]runSummary{{"", 1, "nccl-00aa11bb22cc33dd44ee55ff66aa77bb-1700000000-worker-0", 0, parser.NoSummary, -1, -1, "no complete row"}},
 		0, nil, "", "truncated after 4 fields"},
-	{"mpirun-tag-output-efa.txt", []runSummary{{"all_reduce", 0, "", 5, Partial, 92.3405, 0, "not the mean of these rows|warm-up"}},
+	{"mpirun-tag-output-efa.txt", []runSummary{{"all_reduce", 0, "", 5, parser.Partial, 92.3405, 0, "not the mean of these rows|warm-up"}},
 		10, []rowFields{
 			{1, 8, false, 136.3, 0, 0, 0}, {1, 8, true, 70.85, 0, 0, 0}, {1, 128, true, 68.62, 0, 0, 0}}, "", ""},
-	{"size-zero-rows.txt", []runSummary{{"reduce_scatter", 8, "", 7, NoSummary, -1, -1, "5 rows of size 0"}}, 14, []rowFields{
+	{"size-zero-rows.txt", []runSummary{{"reduce_scatter", 8, "", 7, parser.NoSummary, -1, -1, "5 rows of size 0"}}, 14, []rowFields{
 		{1, 0, false, 5.70, 0, 0, 0}, {1, 128, false, 32.31, 0, 0, 0}, {1, 128, true, 25.35, 0.01, 0, 0}}, "", ""},
 	{"sendrecv-with-sum-and-na.txt",
-		[]runSummary{{"sendrecv", 2, "gpu-a gpu-b", 5, NoSummary, -1, -1, "does not name the operation|#wrong in place is N/A"}}, 10,
+		[]runSummary{{"sendrecv", 2, "gpu-a gpu-b", 5, parser.NoSummary, -1, -1, "does not name the operation|#wrong in place is N/A"}}, 10,
 		[]rowFields{
 			{1, 256, false, 34.24, 0.01, 0.01, 0}, {1, 4096, true, 30.69, 0.13, 0.13, -1}}, "", ""},
 	{"gb200-nvl72-tail-only.txt",
-		[]runSummary{{"all_reduce", 72, "slurm-gb200-000-001", 5, Complete, 745.53, 0, "NVIDIA Graphics Device"}}, 10, []rowFields{
+		[]runSummary{{"all_reduce", 72, "slurm-gb200-000-001", 5, parser.Complete, 745.53, 0, "NVIDIA Graphics Device"}}, 10, []rowFields{
 			{1, 8589934592, true, 20006, 429.37, 846.82, 0}, {1, 536870912, false, 1806.7, 297.16, 586.06, 0}}, "", ""},
-	{"nccl-info-inside-table-dip.txt", []runSummary{{"all_reduce", 16, "", 6, Complete, 25.6327, 0,
+	{"nccl-info-inside-table-dip.txt", []runSummary{{"all_reduce", 16, "", 6, parser.Complete, 25.6327, 0,
 		"dips at 64 MiB: 19.1 GB/s, 41 %|both in place and out of place"}}, 12, []rowFields{
 		{1, 268435456, false, 11812, 22.72, 42.61, 0}, {1, 8388608, true, 1202.2, 6.98, 13.08, 0}}, "", ""},
-	{"human-edited-scaling-table.txt", []runSummary{{"all_reduce", 8, "", 1, Bare, -1, -1, "p4dn"}, {"all_reduce", 16, "", 1, Bare, -1, -1, ""},
-		{"all_reduce", 24, "", 1, Bare, -1, -1, ""}, {"all_reduce", 32, "", 1, Bare, -1, -1, ""}}, 8, []rowFields{
+	{"human-edited-scaling-table.txt", []runSummary{{"all_reduce", 8, "", 1, parser.Bare, -1, -1, "p4dn"}, {"all_reduce", 16, "", 1, parser.Bare, -1, -1, ""},
+		{"all_reduce", 24, "", 1, parser.Bare, -1, -1, ""}, {"all_reduce", 32, "", 1, parser.Bare, -1, -1, ""}}, 8, []rowFields{
 		{1, 1073741824, false, 8142.6, 131.87, 230.77, -1}, {4, 1073741824, true, 70207, 15.29, 29.63, -1}}, "", ""},
-	{"stall-after-header.txt", []runSummary{{"", 2, "", 0, Hang, -1, -1, ""}}, 1, nil, "", ""},
-	{"step-sweep-odd-sizes.txt", []runSummary{{"all_reduce", 24, "", 6, Partial, 84.8558, 0, "rows are missing"}}, 12, []rowFields{
+	{"stall-after-header.txt", []runSummary{{"", 2, "", 0, parser.Hang, -1, -1, ""}}, 1, nil, "", ""},
+	{"step-sweep-odd-sizes.txt", []runSummary{{"all_reduce", 24, "", 6, parser.Partial, 84.8558, 0, "rows are missing"}}, 12, []rowFields{
 		{1, 127926280, false, 2560.7, 49.96, 95.75, 0}, {1, 132120584, true, 2619.1, 50.45, 96.69, 0}}, "", ""},
 	{"perftest-mib-vs-gbit-and-cpu-freq-noise.txt",
-		[]runSummary{{"send_bw", 2, "", 1, Complete, -1, -1, "390.55 Gb/s|governor"}, {"send_lat", 2, "", 1, Complete, -1, -1, "1.27 µs"},
-			{"read_bw", 2, "", 1, Complete, -1, -1, "328.61 Gb/s"},
-			{"write_bw", 2, "", 1, Complete, -1, -1, "392.34 Gb/s|peak 392.38"}}, 4, []rowFields{
+		[]runSummary{{"send_bw", 2, "", 1, parser.Complete, -1, -1, "390.55 Gb/s|governor"}, {"send_lat", 2, "", 1, parser.Complete, -1, -1, "1.27 µs"},
+			{"read_bw", 2, "", 1, parser.Complete, -1, -1, "328.61 Gb/s"},
+			{"write_bw", 2, "", 1, parser.Complete, -1, -1, "392.34 Gb/s|peak 392.38"}}, 4, []rowFields{
 			{2, 2, false, 1.27, -1, -1, -1}, {3, 65536, false, 1.5954718359, 41.07625, -1, -1}}, "", ""},
 	{"perftest-mr-fail-gpu-memory.txt",
-		[]runSummary{{"", 2, "", 0, Failed, -1, -1, ""}, {"", 2, "", 0, Failed, -1, -1, ""}, {"", 2, "", 0, Failed, -1, -1, ""},
-			{"", 2, "", 0, Failed, -1, -1, ""}, {"", 2, "", 0, Failed, -1, -1, ""}}, 5, nil, "test-failure Segmentation fault|may follow", ""},
-	{"perftest-json-not-json.txt", []runSummary{{"write_lat", 2, "", 1, Complete, -1, -1, "2.42 µs|software"}}, 1,
+		[]runSummary{{"", 2, "", 0, parser.Failed, -1, -1, ""}, {"", 2, "", 0, parser.Failed, -1, -1, ""}, {"", 2, "", 0, parser.Failed, -1, -1, ""},
+			{"", 2, "", 0, parser.Failed, -1, -1, ""}, {"", 2, "", 0, parser.Failed, -1, -1, ""}}, 5, nil, "test-failure Segmentation fault|may follow", ""},
+	{"perftest-json-not-json.txt", []runSummary{{"write_lat", 2, "", 1, parser.Complete, -1, -1, "2.42 µs|software"}}, 1,
 		[]rowFields{{1, 128, false, 2.42, -1, -1, -1}}, "", ""},
 	{"perftest-duration-mode-no-peak.txt",
-		[]runSummary{{"write_bw", 2, "", 1, Complete, -1, -1, "58.08 Gb/s|not measured"},
-			{"send_bw", 2, "", 1, Complete, -1, -1, "6.19 Gb/s"}}, 2, []rowFields{
+		[]runSummary{{"write_bw", 2, "", 1, parser.Complete, -1, -1, "58.08 Gb/s|not measured"},
+			{"send_bw", 2, "", 1, parser.Complete, -1, -1, "6.19 Gb/s"}}, 2, []rowFields{
 			{1, 65536, false, 9.0273956, 7.25967962, -1, -1}}, "", ""},
 	{"gdr-disabled-three-reasons.txt", nil, 0, nil,
 		"nccl-gdr GPUDirect RDMA disabled for node-a 0 'mlx5_0', node-a 1 'mlx5_1', node-b 0 'mlx5_0'", ""},
-	{"pkey-index-non-default.txt", []runSummary{{"send_bw", 2, "", 1, Complete, -1, -1, "375.44 Gb/s|not measured"}}, 1, nil, "", ""},
-	{"env-compare-dual-hca-mtu-build.txt", []runSummary{{"all_gather", 2, "node-a node-b", 1, Complete, -1, 0, ""}}, 2, []rowFields{
+	{"pkey-index-non-default.txt", []runSummary{{"send_bw", 2, "", 1, parser.Complete, -1, -1, "375.44 Gb/s|not measured"}}, 1, nil, "", ""},
+	{"env-compare-dual-hca-mtu-build.txt", []runSummary{{"all_gather", 2, "node-a node-b", 1, parser.Complete, -1, 0, ""}}, 2, []rowFields{
 		{1, 17179869184, false, 453650, 37.87, 18.94, 0}, {1, 17179869184, true, 410049, 41.90, 20.95, 0}}, "", ""},
 	{"env-leftover-p2p-level-loc.txt", nil, 0, nil,
 		"nccl-env NCCL_P2P_LEVEL LOC|nccl-path path between GPUs of a node shared host memory (SHM)|" +
 			"nccl-nvls NVLink SHARP 0 nvls channels", ""},
-	{"gpu-count-mismatch.txt", []runSummary{{"", 0, "", 0, Failed, -1, -1, ""}}, 1, nil,
+	{"gpu-count-mismatch.txt", []runSummary{{"", 0, "", 0, parser.Failed, -1, -1, ""}}, 1, nil,
 		"rank 13 on 10.0.0.138, rank 15 on 10.0.0.138, rank 8 on 10.0.0.138|more ranks than GPUs|found no GPU|8 requested " +
 			"but only 4|rank 1 with exit code 2", ""},
 	{"rank-dies-mid-collective.txt", nil, 0, nil, "Connection closed by remote peer node-a|check that peer first", ""},
-	{"gloo-benchmark-table-and-stall.txt", []runSummary{{"", 0, "", 7, NoSummary, -1, -1, "one sample|last size is 10000"},
-		{"", 0, "", 5, Bare, -1, -1, "by hand"}, {"", 0, "", 5, Bare, -1, -1, "from 131072 to 262144 B"}}, 17, []rowFields{
+	{"gloo-benchmark-table-and-stall.txt", []runSummary{{"", 0, "", 7, parser.NoSummary, -1, -1, "one sample|last size is 10000"},
+		{"", 0, "", 5, parser.Bare, -1, -1, "by hand"}, {"", 0, "", 5, parser.Bare, -1, -1, "from 131072 to 262144 B"}}, 17, []rowFields{
 		{1, 40000, false, 1685, 0.023622, -1, -1}, {3, 262144, false, 20161, -1, -1, -1}}, "", ""},
 	{"version-regression-by-average.txt",
-		[]runSummary{{"sendrecv", 0, "", 0, Summary, 24.2382, -1, ""}, {"sendrecv", 0, "", 0, Summary, 18.3153, -1, ""},
-			{"sendrecv", 0, "", 0, Summary, 24.2, -1, ""}}, 3, nil, "", ""},
-	{"hostname-with-blank.txt", []runSummary{{"all_reduce", 8, "NODE A", 1, Complete, -1, 0, ""}}, 2, []rowFields{
+		[]runSummary{{"sendrecv", 0, "", 0, parser.Summary, 24.2382, -1, ""}, {"sendrecv", 0, "", 0, parser.Summary, 18.3153, -1, ""},
+			{"sendrecv", 0, "", 0, parser.Summary, 24.2, -1, ""}}, 3, nil, "", ""},
+	{"hostname-with-blank.txt", []runSummary{{"all_reduce", 8, "NODE A", 1, parser.Complete, -1, 0, ""}}, 2, []rowFields{
 		{1, 8589934592, false, 31356, 273.95, 479.41, 0}, {1, 8589934592, true, 31308, 274.36, 480.14, 0}}, "", ""},
 }
 
@@ -176,7 +177,7 @@ func mustContain(t *testing.T, what, text, want string) {
 	}
 }
 
-func compareRun(t *testing.T, got *Run, want runSummary) {
+func compareRun(t *testing.T, got *parser.TestRun, want runSummary) {
 	t.Helper()
 	average, wrong := -1.0, int64(-1)
 	if got.Average != nil {
@@ -189,7 +190,7 @@ func compareRun(t *testing.T, got *Run, want runSummary) {
 		got.Rows != want.rows || got.State != want.state || average != want.average || wrong != want.wrong {
 		t.Errorf("got  %+v (average %g, wrong %d)\nwant %+v", *got, average, wrong, want)
 	}
-	if got.Bad() != (want.wrong > 0 || want.state == Hang || want.state == Failed || want.state == NoSummary && want.rows == 0) {
+	if got.Bad() != (want.wrong > 0 || want.state == parser.Hang || want.state == parser.Failed || want.state == parser.NoSummary && want.rows == 0) {
 		t.Errorf("%s: Bad is %v", got.Run, got.Bad())
 	}
 	if want.notes != "" {

@@ -20,7 +20,9 @@ import (
 // firstRankLabel matches the label of rank 0, the only process that prints in a correct launch.
 var firstRankLabel = lazyregexp.New(`(?:^|\D)0+$`)
 
-func isNCCLTests(w *Run) bool { return w.Tool == nccltests.NCCLTool || w.Tool == nccltests.RCCLTool }
+func isNCCLTests(w *parser.TestRun) bool {
+	return w.Tool == nccltests.NCCLTool || w.Tool == nccltests.RCCLTool
+}
 
 // reportSeparateRuns adds a finding if the runs of the text look like processes of one launch that did not form one
 // communicator, as happens when nccl-tests is built without MPI.
@@ -76,11 +78,13 @@ func (l *logReader) concurrentProcesses() int {
 // oneRunPerHost reports whether each run has several ranks on one host whose name labels its lines.
 // Then pdsh or clush ran a test on each node, on purpose.
 func (l *logReader) oneRunPerHost() bool {
-	return !slices.ContainsFunc(l.Runs, func(w Run) bool { return len(w.Hosts) != 1 || w.Ranks[0] < 2 || l.byLabel[w.Hosts[0]] == nil })
+	return !slices.ContainsFunc(l.Runs, func(w parser.TestRun) bool {
+		return len(w.Hosts) != 1 || w.Ranks[0] < 2 || l.byLabel[w.Hosts[0]] == nil
+	})
 }
 
 // sameTestOnEachHost reports whether all runs are the same test of nccl-tests, each on a different single host.
-func sameTestOnEachHost(runs []Run) bool {
+func sameTestOnEachHost(runs []parser.TestRun) bool {
 	hosts := map[string]bool{}
 	for i := range runs {
 		w, first := &runs[i], &runs[0]
@@ -94,7 +98,7 @@ func sameTestOnEachHost(runs []Run) bool {
 
 // slowNICs returns a finding for each NIC that is slower than the others in the same perftest.
 // It is only a warning, because perftest does not print a NIC's nominal rate.
-func slowNICs(rates []parser.NICRate, runs []Run) (findings []record.Finding) {
+func slowNICs(rates []parser.NICRate, runs []parser.TestRun) (findings []record.Finding) {
 	for _, r := range rates {
 		var others []float64
 		for _, other := range rates {
@@ -131,7 +135,7 @@ type delay struct {
 }
 
 // noteStragglers notes the ranks and nodes of a training job that the others wait for. It returns the worst, in words.
-func noteStragglers(run *Run, times []inspector.RankTimes) (worst string) {
+func noteStragglers(run *parser.TestRun, times []inspector.RankTimes) (worst string) {
 	const maxNamed = 5
 	var delays []delay
 	for _, t := range times {

@@ -37,15 +37,15 @@ type Text struct {
 	Name        string
 	Lines       int
 	Records     int
-	Own         bool  // the text is a results file of busbw, not a log
-	Runs        []Run // the runs, in order
-	More        int   // runs beyond the first 1000, which are not listed
+	Own         bool             // the text is a results file of busbw, not a log
+	Runs        []parser.TestRun // the runs, in order
+	More        int              // runs beyond the first 1000, which are not listed
 	Findings    []record.Finding
 	Attachments conclusion.Attachments // the contents of a JSON report of busbw check, topo or accept
 	Report      []byte                 // the text of that report
 	Warnings    []string               // "name:line: text" for what was skipped or is doubtful
 	BadName     error                  // about the first name that was skipped because it is not UTF-8
-	Calls       []*PerfCall            // where each perftest ran
+	Calls       []*parser.PerfCall     // where each perftest ran
 	IsLog       bool                   // it is lines of text, which may include the output of other tools
 	IsOfNCCL    bool                   // it has NCCL's messages of level INFO
 
@@ -64,24 +64,6 @@ type Text struct {
 func (t *Text) IsEmpty() bool {
 	return t.Records == 0 && len(t.Runs) == 0 && len(t.Findings) == 0 && t.Workload == nil
 }
-
-// Run is one run: what one call of a benchmark printed for one communicator.
-type Run = parser.TestRun
-
-// PerfCall is what a log shows about where one end of a perftest ran.
-type PerfCall = parser.PerfCall
-
-// The values of Run.State.
-const (
-	Complete   = parser.Complete
-	Summary    = parser.Summary   // a summary without rows
-	Partial    = parser.Partial   // the printed average shows that rows are missing
-	NoSummary  = parser.NoSummary // truncated or still running
-	Bare       = parser.Bare      // the format has no summary
-	Hang       = parser.Hang      // it stopped without an error
-	Failed     = parser.Failed
-	Unreadable = parser.Unreadable // it has rows, but none could be parsed
-)
 
 // Loaded is the contents of one or more files.
 type Loaded struct {

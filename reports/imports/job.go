@@ -99,11 +99,11 @@ func concludeJob(reader *nccltests.Job, sink *parser.Sink, hasWrongRows wrongRun
 	return job
 }
 
-func hasInterruptedTest(runs []Run) bool {
-	return len(runs) > 1 && slices.ContainsFunc(runs[:len(runs)-1], func(run Run) bool { return run.State == Hang })
+func hasInterruptedTest(runs []parser.TestRun) bool {
+	return len(runs) > 1 && slices.ContainsFunc(runs[:len(runs)-1], func(run parser.TestRun) bool { return run.State == parser.Hang })
 }
 
-func (j *Job) addRun(run *Run, hasWrongRows bool) {
+func (j *Job) addRun(run *parser.TestRun, hasWrongRows bool) {
 	if run.Rows > 0 {
 		j.Ran = append(j.Ran, run.Hosts...)
 		if len(run.Hosts) == 0 {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"busbw/reports/imports/parser"
 )
 
 const jsonV3 = `{"version":3,"start_time":"2026-11-30 10:15:00","args":["./all_reduce_perf","-b","32M","-e","32M","-J","out.json"],
@@ -23,7 +25,7 @@ func TestNcclJSON(t *testing.T) {
 		t.Fatalf("%+v, %d records", text, len(all))
 	}
 	w, r := text.Runs[0], all[0]
-	if w.Op != "all_reduce" || w.State != Complete || *w.Average != 41.297762 || *w.Wrong != 0 || w.Ranks != [2]int{2, 2} ||
+	if w.Op != "all_reduce" || w.State != parser.Complete || *w.Average != 41.297762 || *w.Wrong != 0 || w.Ranks != [2]int{2, 2} ||
 		strings.Join(w.Hosts, " ") != "gpu-a gpu-b" {
 		t.Errorf("%+v", w)
 	}
@@ -52,7 +54,7 @@ func TestNcclJSON(t *testing.T) {
 	}
 	// A truncated report gives its complete rows.
 	text, all = importText(t, jsonV3[:strings.Index(jsonV3, `"out_of_bounds"`)])
-	if len(all) != 1 || text.Runs[0].State != NoSummary || len(text.Warnings) == 0 {
+	if len(all) != 1 || text.Runs[0].State != parser.NoSummary || len(text.Warnings) == 0 {
 		t.Errorf("cut off: %+v, %d records", text, len(all))
 	}
 	// Two reports in one file.

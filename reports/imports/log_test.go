@@ -54,7 +54,7 @@ func each(text string, change func(i int, line string) string) string {
 // Prefixes of launchers, log collectors and mail programs do not change the records.
 func TestPrefixes(t *testing.T) {
 	want, records := importText(t, plainLog)
-	if len(want.Runs) != 1 || len(records) != 6 || len(want.Warnings) > 0 || want.Runs[0].State != Complete {
+	if len(want.Runs) != 1 || len(records) != 6 || len(want.Warnings) > 0 || want.Runs[0].State != parser.Complete {
 		t.Fatalf("%+v", want)
 	}
 	for what, prefix := range map[string]func(i int) string{
@@ -130,7 +130,7 @@ func TestInterruptedTables(t *testing.T) {
 		"srun: warning: can't run 1 processes on 2 nodes\n", "\n", "mlx5: some driver's words\n", "WARNING: something 12 of 13\n"}
 	for i, n := range noise {
 		got, all := importText(t, each(plainLog, func(_ int, line string) string { return strings.TrimSuffix(n, "\n") + "\n" + line }))
-		if len(got.Runs) != 1 || len(all) != len(records) || got.Runs[0].State != Complete || *all[5].Stated.Busbw != 35.93 {
+		if len(got.Runs) != 1 || len(all) != len(records) || got.Runs[0].State != parser.Complete || *all[5].Stated.Busbw != 35.93 {
 			t.Errorf("noise %d: %+v, %d records", i, got, len(all))
 		}
 	}

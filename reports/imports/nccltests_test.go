@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 	"busbw/reports/render"
 )
@@ -105,14 +106,14 @@ func TestConsecutiveRuns(t *testing.T) {
 		t.Fatalf("%+v", text)
 	}
 	for i, op := range []string{"all_reduce", "all_gather", "all_reduce"} {
-		if w := text.Runs[i]; w.Op != op || w.Ranks != [2]int{2, 2} || w.State != Complete || w.Beside != 1 {
+		if w := text.Runs[i]; w.Op != op || w.Ranks != [2]int{2, 2} || w.State != parser.Complete || w.Beside != 1 {
 			t.Errorf("%d: %+v", i, w)
 		}
 	}
 	// The first was killed after two rows, the second came from the next job.
 	cut := strings.Index(plainLog, "     4194304")
 	text, all = importText(t, plainLog[:cut]+plainLog)
-	if len(text.Runs) != 2 || len(all) != 10 || text.Runs[0].State != Hang || text.Runs[1].State != Complete ||
+	if len(text.Runs) != 2 || len(all) != 10 || text.Runs[0].State != parser.Hang || text.Runs[1].State != parser.Complete ||
 		text.Runs[1].Beside != 1 {
 		t.Errorf("%+v", text)
 	}
@@ -120,7 +121,7 @@ func TestConsecutiveRuns(t *testing.T) {
 	cut = strings.Index(plainLog, "     1048576")
 	text, all = importText(t,
 		plainLog[:cut]+"slurmstepd: error: *** STEP 12.0 ON gpu-a CANCELLED AT 2026-11-30T10:00:00 DUE TO TIME LIMIT ***\n")
-	if len(text.Runs) != 1 || len(all) != 1 || text.Runs[0].State != Hang || all[0].Error == "" ||
+	if len(text.Runs) != 1 || len(all) != 1 || text.Runs[0].State != parser.Hang || all[0].Error == "" ||
 		all[0].Seconds != nil || all[0].Bytes != 1048576 {
 		t.Errorf("%+v", text)
 	}
@@ -397,7 +398,7 @@ func TestReadsWhatWeWrite(t *testing.T) {
 		}
 	}
 	for _, w := range text.Runs {
-		if w.OpFrom != "named in the text" || w.Ranks != [2]int{4, 4} || w.State != Complete {
+		if w.OpFrom != "named in the text" || w.Ranks != [2]int{4, 4} || w.State != parser.Complete {
 			t.Errorf("%+v", w)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 )
 
@@ -20,18 +21,18 @@ func TestPerftest(t *testing.T) {
 		gbps          float64 // of the first row
 		says          string
 	}{
-		{"one direction", perfHead + perfRow, 1, 1, "host", Complete, 48.81, "390.48 Gb/s"},
-		{"a low rate", perfHead + " 65536 5000 0.03 0.03 0.000057\n", 1, 1, "host", Complete, 0, "0.030 Gb/s = 0.0037 GB/s"},
-		{"both directions", "RDMA_Write Bidirectional BW Test\n" + body + perfRow, 1, 1, "host", Complete, 24.405,
+		{"one direction", perfHead + perfRow, 1, 1, "host", parser.Complete, 48.81, "390.48 Gb/s"},
+		{"a low rate", perfHead + " 65536 5000 0.03 0.03 0.000057\n", 1, 1, "host", parser.Complete, 0, "0.030 Gb/s = 0.0037 GB/s"},
+		{"both directions", "RDMA_Write Bidirectional BW Test\n" + body + perfRow, 1, 1, "host", parser.Complete, 24.405,
 			"195.24 Gb/s = 24.41 GB/s per direction"},
 		{"both ends", "RDMA_Write BW Test\n" + perfEnds + body + perfRow + "RDMA_Write BW Test\n" + swapped + body + perfRow,
-			1, 1, "host", Complete, 48.81, "the other end of the same test"},
-		{"GPU memory, chosen first", "initializing CUDA\nPicking device No. 0\n" + perfHead + perfRow, 1, 1, "cuda", Complete, 48.81, ""},
-		{"ROCm memory", "RDMA_Write BW Test\n Use ROCm memory : ON\n" + body + perfRow, 1, 1, "hip", Complete, 48.81, ""},
-		{"a negative average", perfHead + strings.Replace(perfRow, "390.48", "-390.48", 1), 1, 0, "host", Failed, 0, "negative average"},
+			1, 1, "host", parser.Complete, 48.81, "the other end of the same test"},
+		{"GPU memory, chosen first", "initializing CUDA\nPicking device No. 0\n" + perfHead + perfRow, 1, 1, "cuda", parser.Complete, 48.81, ""},
+		{"ROCm memory", "RDMA_Write BW Test\n Use ROCm memory : ON\n" + body + perfRow, 1, 1, "hip", parser.Complete, 48.81, ""},
+		{"a negative average", perfHead + strings.Replace(perfRow, "390.48", "-390.48", 1), 1, 0, "host", parser.Failed, 0, "negative average"},
 		{"retries", perfHead + " Completion with error at client\n Failed status 12: wr_id 0 syndrom 0x81\n",
-			1, 0, "host", Failed, 0, "status 12, transport retry counter exceeded: no acknowledgement"},
-		{"access", perfHead + " Failed status-remote access error (10): wr_id 0\n", 1, 0, "host", Failed, 0,
+			1, 0, "host", parser.Failed, 0, "status 12, transport retry counter exceeded: no acknowledgement"},
+		{"access", perfHead + " Failed status-remote access error (10): wr_id 0\n", 1, 0, "host", parser.Failed, 0,
 			"status 10, remote access error"},
 	} {
 		text, all := importText(t, c.text)
@@ -73,7 +74,7 @@ func TestPerftestLoop(t *testing.T) {
 			t.Errorf("%s: %q, want %q", row, got, want)
 		}
 	}
-	if text, _ := importText(t, run("mlx5_0", "65536 0 0.00 0.00 0.000")); text.Runs[0].State != Failed ||
+	if text, _ := importText(t, run("mlx5_0", "65536 0 0.00 0.00 0.000")); text.Runs[0].State != parser.Failed ||
 		!strings.HasPrefix(text.Runs[0].Error, "0 iterations") {
 		t.Errorf("%+v", text.Runs)
 	}

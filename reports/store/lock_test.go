@@ -35,7 +35,7 @@ func TestRunningFileIsLeftAlone(t *testing.T) {
 		_, _, archiveErr := Archive(dir, file)
 		replaceErr := atomicfile.Replace(name, resultsKind(), atomicfile.Text("x"))
 		for i, err := range []error{createErr, appendErr, continueErr, archiveErr, replaceErr} {
-			if !errors.Is(err, ErrLocked) {
+			if !errors.Is(err, atomicfile.ErrLocked) {
 				t.Errorf("%s: call %d: %v", file, i, err)
 			}
 		}
@@ -62,7 +62,7 @@ func TestReplaceRefusesAFileThatWasLockedMeanwhile(t *testing.T) {
 		w, err = Create(name)
 		return err
 	})
-	if !errors.Is(err, ErrLocked) {
+	if !errors.Is(err, atomicfile.ErrLocked) {
 		t.Fatal(err)
 	}
 	if err := errors.Join(w.Write(numbered(0)), w.Close()); err != nil {
@@ -83,7 +83,7 @@ func TestRacingWritersLoseNothing(t *testing.T) {
 		wg.Go(func() {
 			for written.Load() < total && !t.Failed() {
 				w, stored, err := Continue(name, func([]record.Result) error { return nil })
-				if errors.Is(err, ErrLocked) {
+				if errors.Is(err, atomicfile.ErrLocked) {
 					continue
 				}
 				if err == nil {

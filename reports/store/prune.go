@@ -37,7 +37,7 @@ func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int,
 		}
 		if !o.DryRun {
 			err := Remove(filepath.Join(dir, e.File))
-			if errors.Is(err, ErrLocked) { // it was resumed in the meantime
+			if errors.Is(err, atomicfile.ErrLocked) { // it was resumed in the meantime
 				continue
 			}
 			if err != nil {
@@ -70,7 +70,7 @@ func ArchiveAll(dir string) (archives []string, saved int64, err error) {
 			continue
 		}
 		archive, n, err := Archive(dir, e.File)
-		if errors.Is(err, ErrLocked) {
+		if errors.Is(err, atomicfile.ErrLocked) {
 			continue
 		}
 		if err != nil {

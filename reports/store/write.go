@@ -34,9 +34,6 @@ type Writer struct {
 	failed   error // of a write; nothing is written after it
 }
 
-// ErrLocked is the error for a results file that a running command is writing.
-var ErrLocked = atomicfile.ErrLocked
-
 // syncInterval bounds what a crash of the machine can lose. Syncing every record would be too slow: a sync takes
 // milliseconds on some disks, and an import can have a hundred thousand records.
 const syncInterval = time.Second
@@ -68,7 +65,7 @@ func prepareNew(name string) error {
 	}
 	switch err := atomicfile.Check(name, atomicfile.Kind{}); {
 	case errors.Is(err, fs.ErrExist) && atomicfile.IsLocked(name):
-		return fmt.Errorf("results file %s: %w, and %w; choose another name", name, fs.ErrExist, ErrLocked)
+		return fmt.Errorf("results file %s: %w, and %w; choose another name", name, fs.ErrExist, atomicfile.ErrLocked)
 	case errors.Is(err, fs.ErrExist):
 		return fmt.Errorf("results file %s: %w; choose another name", name, fs.ErrExist)
 	case err != nil:
@@ -133,8 +130,8 @@ func reopen(name string, inspect func(io.Reader) error) (*Writer, error) {
 		return nil, fmt.Errorf("results file: %s is %s", name, describeMode(info.Mode()))
 	}
 	old, err := atomicfile.Lock(name, 0)
-	if errors.Is(err, ErrLocked) {
-		return nil, fmt.Errorf("results file %s: %w; stop that command, or let it finish", name, ErrLocked)
+	if errors.Is(err, atomicfile.ErrLocked) {
+		return nil, fmt.Errorf("results file %s: %w; stop that command, or let it finish", name, atomicfile.ErrLocked)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("results file: %w", err)

@@ -58,7 +58,7 @@ func (s *snapshot) tcpLinks() []string {
 
 func (s *snapshot) usesRDMA() bool {
 	isDisabled := ncclenv.From(map[string]string{ncclenv.IBDisableName: s.ncclValue(ncclenv.CheckedIBDisable)}).IB.Disable
-	rails, _ := rdma.Rails(s.hcas, rdma.Settings{})
+	rails, _ := rdma.Rails(s.hcas, ncclenv.IB{})
 	return len(rails) > 0 && !isDisabled
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/worker/gpu"
 	"busbw/worker/judge"
@@ -112,7 +113,7 @@ func allocateGPUMemory() gpuMemory {
 	return gpuMemory{GPUMemory: mem, free: free, unsupported: !infos[0].GPUDirect && !infos[0].DMABuf}
 }
 
-func probePort(r rdma.Rail, set rdma.Settings, host []byte, mem gpuMemory) Probe {
+func probePort(r rdma.Rail, set ncclenv.IB, host []byte, mem gpuMemory) Probe {
 	p := Probe{HCA: r.HCA.Name, Port: r.Port.Num, Why: mem.why, Obstacle: mem.obstacle,
 		Unsupported: mem.unsupported, Unavailable: mem.unavailable}
 	d, err := rdma.OpenForRegistration(r, set)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
 
@@ -15,9 +16,11 @@ func TestHost(t *testing.T) {
 	expect(t, "root", MemlockLimit(m), "pass CAP_IPC_LOCK")
 	expect(t, "no RDMA", MemlockLimit(Memlock{Bytes: 64 << 10}), "n/a")
 	expect(t, "unlimited", MemlockLimit(Memlock{Bytes: -1, Needed: true}), "pass")
-	a := func(name, addr string) Address { return Address{Iface: name, Addr: netip.MustParseAddr(addr)} }
-	expect(t, "a container's uplink", Interfaces([]Address{a("veth0", "2001:db8::1")}, "", ""), "pass")
-	expect(t, "bridges", Interfaces([]Address{a("docker0", "172.17.0.1"), a("eth0", "10.0.0.1"), a("lo", "127.0.0.1")}, "", ""), "fail eth0", "fail eth0")
+	a := func(name, addr string) nccllog.Address {
+		return nccllog.Address{Iface: name, Addr: netip.MustParseAddr(addr)}
+	}
+	expect(t, "a container's uplink", Interfaces([]nccllog.Address{a("veth0", "2001:db8::1")}, "", ""), "pass")
+	expect(t, "bridges", Interfaces([]nccllog.Address{a("docker0", "172.17.0.1"), a("eth0", "10.0.0.1"), a("lo", "127.0.0.1")}, "", ""), "fail eth0", "fail eth0")
 }
 
 func TestNetwork(t *testing.T) {

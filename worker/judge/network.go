@@ -116,11 +116,8 @@ func Netdevs(all []Netdev, ports []Port) []record.Finding {
 	return out
 }
 
-// Address is an interface address that a process announced to its peers.
-type Address = nccllog.Address
-
 // Interfaces judges the addresses that a job announced to its peers.
-func Interfaces(as []Address, node string, from Origin) []record.Finding {
+func Interfaces(as []nccllog.Address, node string, from Origin) []record.Finding {
 	var out []record.Finding
 	var good []string
 	for _, a := range as {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/rdma/naming"
+	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
 
@@ -55,8 +56,8 @@ func TestInterfacesOfPorts(t *testing.T) {
 }
 
 func TestAddressesThatPeersCannotReach(t *testing.T) {
-	good, loopback := Address{Iface: "eth0", Addr: netip.MustParseAddr("192.0.2.7")}, Address{Iface: "lo", Addr: netip.IPv6Loopback()}
-	announced := func(all ...Address) []record.Finding { return Interfaces(all, "a", "") }
+	good, loopback := nccllog.Address{Iface: "eth0", Addr: netip.MustParseAddr("192.0.2.7")}, nccllog.Address{Iface: "lo", Addr: netip.IPv6Loopback()}
+	announced := func(all ...nccllog.Address) []record.Finding { return Interfaces(all, "a", "") }
 	checkRules(t, "interface", []ruleCase{
 		{"none", announced(), ""},
 		{"a good one", announced(good), "pass: eth0, 192.0.2.7"},

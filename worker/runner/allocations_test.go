@@ -10,7 +10,6 @@ import (
 
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
-	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
 )
@@ -59,7 +58,7 @@ func TestCollectivesAllocateNothing(t *testing.T) {
 				measure := func(n int) {
 					req.Aggregate = n
 					if c.queued {
-						req.Mode, req.Aggregate, req.Iterations, req.Warmup = launch.Pipelined, 1, n, n
+						req.Mode, req.Aggregate, req.Iterations, req.Warmup = record.Pipelined, 1, n, n
 					}
 					if r, err := s.Measure(t.Context(), one); err != nil || r.Error != "" {
 						t.Fatalf("%s: %v %s", one, err, r.Error)

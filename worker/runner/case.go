@@ -159,7 +159,7 @@ func (r *runner) parseCase(b launch.CaseBody) (*activeCase, error) {
 			b.Captured, b.Unalign, maxIterations, maxUnalign)
 	}
 	c := &activeCase{nccl: b.NCCL != nil, onGPUs: b.Islands != nil, captured: b.Captured, register: b.Register}
-	c.isPairTest = b.Scope == launch.PairScope
+	c.isPairTest = b.Scope == record.PairScope
 	var err error
 	if c.groups, err = launch.GroupsOf(b, r.spec.Nodes); err != nil {
 		return nil, err
@@ -327,11 +327,11 @@ func validateBatch(b launch.BatchBody, c *activeCase) error {
 		return fmt.Errorf("%d iterations: expected 1 to %d", b.Iterations, maxIterations)
 	case b.Aggregate < 1 || b.Aggregate > maxAggregate:
 		return fmt.Errorf("%d collectives in an iteration: expected 1 to %d", b.Aggregate, maxAggregate)
-	case !slices.Contains([]string{launch.Barrier, launch.BarrierTimed, launch.Blocking, launch.Pipelined}, b.Mode):
+	case !slices.Contains([]string{record.Barrier, record.BarrierTimed, record.Blocking, record.Pipelined}, b.Mode):
 		return fmt.Errorf("unknown timing mode %q", b.Mode)
-	case b.Replay && (c.captured == 0 || b.Mode != launch.Pipelined):
+	case b.Replay && (c.captured == 0 || b.Mode != record.Pipelined):
 		return fmt.Errorf("cannot replay a graph of %d iterations in timing mode %s", c.captured, b.Mode)
-	case b.EndsOnly && (!c.nccl || b.Replay || b.Mode != launch.Pipelined):
+	case b.EndsOnly && (!c.nccl || b.Replay || b.Mode != record.Pipelined):
 		return errors.New("only a batch that is queued on NCCL, without a graph, can be timed at its ends")
 	}
 	return nil

@@ -113,7 +113,7 @@ func TestChildPreparesACaseWithoutAListener(t *testing.T) {
 	k := r.ranks[0]
 	expectKnown(t, "executor", k.exec, nil)
 	k.parent = new(pastBarriers).serveUntilCleanup(t)
-	replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: launch.Pipelined, Iterations: 3, Aggregate: 1})
+	replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: record.Pipelined, Iterations: 3, Aggregate: 1})
 	expectKnown(t, "calls: the join and three collectives", k.finished.Load(), 4)
 }
 
@@ -136,5 +136,5 @@ func TestStopFreesWhatCasesHaveLeftOnGPUs(t *testing.T) {
 	b = loneNCCLBody(t, r)
 	b.Captured, b.Islands[1] = 2, []int{0, 1}
 	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
-	replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: launch.Pipelined, Iterations: 1, Aggregate: 1, Replay: true})
+	replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: record.Pipelined, Iterations: 1, Aggregate: 1, Replay: true})
 }

@@ -14,6 +14,7 @@ import (
 	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/record"
 )
 
 // groupsBody returns a ring AllReduce of 60 floats, in GPU memory if the runner of secondNode has GPUs.
@@ -91,7 +92,7 @@ func TestBoundsOfACase(t *testing.T) {
 			t.Errorf("%s: accepted before open", name)
 		}
 	}
-	for mode, valid := range map[string]bool{launch.Pipelined: true, launch.Blocking: false} {
+	for mode, valid := range map[string]bool{record.Pipelined: true, record.Blocking: false} {
 		err := validateBatch(launch.BatchBody{Iterations: 1, Aggregate: 1, Replay: true, Mode: mode}, &activeCase{captured: 1})
 		expectKnown(t, "replay in mode "+mode, err == nil, valid)
 	}

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/record"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/topo"
 )
@@ -58,7 +59,7 @@ func TestChildEndsTheBarriersOfABatch(t *testing.T) {
 	r.ranks[0].parent = parent
 	r.abort.Set(io.EOF)                                                      // nobody answers
 	for iterations, want := range []string{"0 false false", "1 true true"} { // a batch of 0 fails
-		body, _ := json.Marshal(launch.BatchBody{Iterations: iterations, Aggregate: 1, Mode: launch.Blocking, Skip: true})
+		body, _ := json.Marshal(launch.BatchBody{Iterations: iterations, Aggregate: 1, Mode: record.Blocking, Skip: true})
 		_, err := r.dispatch(t.Context(), launch.Command{Kind: launch.KindBatch, Body: body})
 		expectPrinted(t, "calls", want+" 1h0m0s", parent.asked.Load(), parent.call == callEnd, errors.Is(err, io.EOF), parent.spin)
 	}

@@ -145,7 +145,7 @@ func TestKnownLoopbacks(t *testing.T) {
 		if x.Error != "" || len(x.Seconds) == 0 || x.Warmup == 0 {
 			t.Fatalf("%+v", x)
 		}
-		if x.Test == launch.NICLoopback {
+		if x.Test == record.NICLoopback {
 			got = append(got, x.Devices[0].Name, len(x.Devices), x.Memory, *x.LineGBps)
 		}
 	}
@@ -221,7 +221,7 @@ func TestRepliesOfChildrenAreMerged(t *testing.T) {
 	const ranks = 3
 	l := new(openLaunch).open(t, ncclRequest(t, "nccl"), ranks)
 	l.prepare(t, schedule.AllReduce, "auto", 1024)
-	body := launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1, Starts: true}
+	body := launch.BatchBody{Mode: record.Blocking, Iterations: 1, Aggregate: 1, Starts: true}
 	b := command[launch.BatchReply](t, l, launch.KindBatch, body)[0]
 	expectValues(t, fmt.Sprint(ranks, ranks, ranks), len(l.runners[0].children.Load().all), b.Ranks, len(b.RankP50))
 	expectValues(t, fmt.Sprint(slices.Max(b.RankP50), b.Seconds[0], b.RankP50), b.Seconds[0], b.CPUSeconds, b.RankMin)

@@ -76,10 +76,10 @@ func (r *runner) testCopies(gpus []testedGPU, b launch.DevicesBody) (out []launc
 // testHostCopies measures a GPU's copies to and from host memory on the calling thread's NUMA node.
 func testHostCopies(g testedGPU, b launch.DevicesBody) []launch.DeviceTest {
 	n, err := copyBytes(b, g)
-	in := launch.DeviceTest{Test: launch.HostToDevice, Device: g.String(), Kind: g.Name, Memory: "cuda", Bytes: n, Warmup: gpu.CopyWarmup}
+	in := launch.DeviceTest{Test: record.HostToDevice, Device: g.String(), Kind: g.Name, Memory: "cuda", Bytes: n, Warmup: gpu.CopyWarmup}
 	in.Devices = []record.Device{deviceOf(g.Info)}
 	out := in
-	out.Test = launch.DeviceToHost
+	out.Test = record.DeviceToHost
 	if err == nil {
 		in.Seconds, out.Seconds, err = g.device.CopyTimes(n, toDuration(b.Seconds))
 	}
@@ -99,7 +99,7 @@ func testPeerCopy(from, to testedGPU, b launch.DevicesBody) []launch.DeviceTest 
 	}
 	// Over PCIe and NVLink bridges, a pair is comparable only with the same pair on other nodes.
 	t := launch.DeviceTest{
-		Test: launch.GPUToGPU, Device: fmt.Sprintf("%s to GPU %d", from, to.Ordinal),
+		Test: record.GPUToGPU, Device: fmt.Sprintf("%s to GPU %d", from, to.Ordinal),
 		Kind: fmt.Sprintf("%s %d to %d", from.Name, from.Ordinal, to.Ordinal), Memory: "cuda", Warmup: gpu.CopyWarmup,
 		Pair:    &launch.GPUPair{Source: from.String(), Destination: to.String(), NVLinkClass: to.device.NVLinkClass(from.device)},
 		Devices: []record.Device{deviceOf(from.Info), deviceOf(to.Info)},

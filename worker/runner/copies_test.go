@@ -56,9 +56,9 @@ func TestCopiesNameTheirGPUs(t *testing.T) {
 	}
 	d := []record.Device{record.GPUDevice(0, "0000:1a:00.0"), record.GPUDevice(1, "0000:2b:00.0"), record.GPUDevice(2, "0000:3c:00.0")}
 	expectKnown(t, "tests, devices and success", got, [][]any{
-		{launch.HostToDevice, d[:1], false}, {launch.DeviceToHost, d[:1], false},
-		{launch.HostToDevice, d[1:2], true}, {launch.DeviceToHost, d[1:2], true}, {launch.GPUToGPU, []record.Device{d[2], d[1]}, true},
-		{launch.HostToDevice, d[2:], true}, {launch.DeviceToHost, d[2:], true}, {launch.GPUToGPU, d[1:], true},
+		{record.HostToDevice, d[:1], false}, {record.DeviceToHost, d[:1], false},
+		{record.HostToDevice, d[1:2], true}, {record.DeviceToHost, d[1:2], true}, {record.GPUToGPU, []record.Device{d[2], d[1]}, true},
+		{record.HostToDevice, d[2:], true}, {record.DeviceToHost, d[2:], true}, {record.GPUToGPU, d[1:], true},
 	})
 	expectKnown(t, "kinds", []string{all[3].Kind, all[4].Kind}, []string{"H100", "H100 2 to 1"})
 	expectKnown(t, "ends", []string{all[4].Pair.Source, all[4].Pair.Destination}, []string{gpus[2].String(), gpus[1].String()})
@@ -87,7 +87,7 @@ func TestTimedCopiesAreValidated(t *testing.T) {
 		t.Setenv("FAKECUDA_SHORT_COPY", lost)
 		viaHost := lost == "in" || lost == "out" // every validation needs these
 		for _, x := range append(testHostCopies(gpus[0], b), testPeerCopy(gpus[0], gpus[1], b)...) {
-			want := viaHost || lost == "peer" && x.Test == launch.GPUToGPU
+			want := viaHost || lost == "peer" && x.Test == record.GPUToGPU
 			if x.Wrong == nil || *x.Wrong > 128 || (*x.Wrong > 0) != want || (x.Seconds == nil) != want || (x.Error != "") != want {
 				t.Errorf("%s: %+v", lost, x)
 			}

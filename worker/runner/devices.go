@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"busbw/collectives/host"
+	"busbw/collectives/ncclenv"
 	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
@@ -40,7 +41,7 @@ func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 		return reply, closeGPUs(gpus)
 	}
 	if rails, s, no := r.usableRails(); no != "" {
-		reply.None = append(reply.None, launch.NoDevice{Test: launch.NICLoopback, Why: no, Hidden: r.hiddenPorts(s)})
+		reply.None = append(reply.None, launch.NoDevice{Test: record.NICLoopback, Why: no, Hidden: r.hiddenPorts(s)})
 	} else {
 		uses := make([]int, len(infos))
 		for _, rail := range rails {
@@ -48,7 +49,7 @@ func (r *runner) testDevices(b launch.DevicesBody) (any, error) {
 		}
 	}
 	if why != "" {
-		reply.None = append(reply.None, launch.NoDevice{Test: launch.HostToDevice, Why: why})
+		reply.None = append(reply.None, launch.NoDevice{Test: record.HostToDevice, Why: why})
 	}
 	reply.Tests = append(reply.Tests, r.testCopies(gpus, b)...)
 	r.addSlots(reply.Tests, infos)
@@ -72,7 +73,7 @@ func (r *runner) addSlots(tests []launch.DeviceTest, gpus []gpu.Info) {
 }
 
 // usableRails returns the active data ports, or the reason why there are none.
-func (r *runner) usableRails() (rails []rdma.Rail, s rdma.Settings, none string) {
+func (r *runner) usableRails() (rails []rdma.Rail, s ncclenv.IB, none string) {
 	s = r.env.IB
 	if r.envErr != nil {
 		return nil, s, r.envErr.Error()
@@ -95,7 +96,7 @@ func (r *runner) usableRails() (rails []rdma.Rail, s rdma.Settings, none string)
 }
 
 // hiddenPorts returns why a port that is active and selected cannot be opened, or "" if there is no such port.
-func (r *runner) hiddenPorts(s rdma.Settings) launch.HiddenPorts {
+func (r *runner) hiddenPorts(s ncclenv.IB) launch.HiddenPorts {
 	_, _, hcas, _ := r.readPorts(s) // usableRails reports the error
 	for _, h := range hcas {
 		visible := h
@@ -129,10 +130,10 @@ func runOnCPUs(list string, f func()) {
 // testLoopback measures a port against itself, in host memory and in the memory of the nearest GPU. Like
 // ib_write_bw with one device as server and client, it streams writes, by default over one queue pair. uses counts the ports
 // that each GPU has served.
-func (r *runner) testLoopback(rail rdma.Rail, s rdma.Settings, gpus []gpu.Info, uses []int, b launch.DevicesBody) []launch.DeviceTest {
+func (r *runner) testLoopback(rail rdma.Rail, s ncclenv.IB, gpus []gpu.Info, uses []int, b launch.DevicesBody) []launch.DeviceTest {
 	tree := r.tree()
 	near := tree.Place(cmp.Or(rail.HCA.DataDirect, rail.HCA.PCI))
-	out := launch.DeviceTest{Test: launch.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: record.MemoryHost}
+	out := launch.DeviceTest{Test: record.NICLoopback, Device: rail.String(), Kind: rail.HCA.Type, Memory: record.MemoryHost}
 	port := record.Device{Name: rail.HCA.Name, Port: rail.Port.Num, PCI: rail.HCA.PCI}
 	out.Devices = []record.Device{port}
 	qps := min(max(s.QPs, 1), maxStreamQPs)

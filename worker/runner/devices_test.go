@@ -46,15 +46,15 @@ func TestDevicesOnGPUs(t *testing.T) {
 	count := map[string]int{}
 	for _, r := range all {
 		count[r.Op]++
-		if r.Error != "" || len(r.Seconds) == 0 || r.Bytes != 1<<20 || r.Scope != bench.DeviceScope || r.Memory != "cuda" ||
+		if r.Error != "" || len(r.Seconds) == 0 || r.Bytes != 1<<20 || r.Scope != record.DeviceScope || r.Memory != "cuda" ||
 			!strings.HasPrefix(r.Config["device"], "GPU ") || r.Config["kind"] == "" {
 			t.Errorf("%s of %v: %d times, %s", r.Op, r.Config, len(r.Seconds), r.Error)
 		}
 	}
-	if count[launch.HostToDevice] != 3 || count[launch.DeviceToHost] != 3 || count[launch.GPUToGPU] != 6 || len(count) != 3 {
+	if count[record.HostToDevice] != 3 || count[record.DeviceToHost] != 3 || count[record.GPUToGPU] != 6 || len(count) != 3 {
 		t.Errorf("%v", count)
 	}
-	if len(none[0]) != 1 || none[0][0].Test != launch.NICLoopback {
+	if len(none[0]) != 1 || none[0][0].Test != record.NICLoopback {
 		t.Errorf("%+v; want no RDMA device", none)
 	}
 }
@@ -74,7 +74,7 @@ func TestCopiesOfEightGPUs(t *testing.T) {
 			want = 200
 		}
 		got := float64(r.Bytes) / stats.Median(r.Seconds) / 1e9
-		if r.Error != "" || r.Bytes != 512<<10 || math.Abs(got/want-1) > 0.01 || (r.Op == launch.GPUToGPU) != (r.Config[record.NVLinkClass] != "") {
+		if r.Error != "" || r.Bytes != 512<<10 || math.Abs(got/want-1) > 0.01 || (r.Op == record.GPUToGPU) != (r.Config[record.NVLinkClass] != "") {
 			t.Errorf("%s of %v: %d bytes at %g GB/s, want %g; %s", r.Op, r.Config, r.Bytes, got, want, r.Error)
 		}
 	}
@@ -101,12 +101,12 @@ func TestNoDevices(t *testing.T) {
 	}
 	all, none := deviceTests(t, 1, 1)
 	for i := range 2 {
-		if len(none[i]) == 0 || none[i][len(none[i])-1].Test != launch.HostToDevice || none[i][len(none[i])-1].Why == "" {
+		if len(none[i]) == 0 || none[i][len(none[i])-1].Test != record.HostToDevice || none[i][len(none[i])-1].Why == "" {
 			t.Errorf("node %d: %+v", i, none[i])
 		}
 	}
 	for _, r := range all {
-		if r.Op != launch.NICLoopback {
+		if r.Op != record.NICLoopback {
 			t.Errorf("%+v", r)
 		}
 	}
@@ -134,7 +134,7 @@ func TestBoundsOfADeviceTest(t *testing.T) {
 	for _, b := range []launch.DevicesBody{{Bytes: 4096, CopyBytes: 1 << 30}, {Bytes: 1 << 30, CopyBytes: 4096, Seconds: 60}} {
 		got := replyTo[launch.DevicesReply](t, r, launch.KindDevices, b)
 		expectKnown(t, "tests without a device", []string{got.None[0].Test, got.None[1].Test},
-			[]string{launch.NICLoopback, launch.HostToDevice})
+			[]string{record.NICLoopback, record.HostToDevice})
 	}
 	expectRefused(t, &openLaunch{runners: []*runner{r}}, launch.KindDevices, []launch.DevicesBody{
 		{Bytes: 4095, CopyBytes: 4096}, {Bytes: 4096, CopyBytes: 4095},

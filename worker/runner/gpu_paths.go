@@ -33,8 +33,8 @@ func levelName(set string) string {
 // unknown path is the farthest.
 func pathRank(path string) int {
 	switch {
-	case path == topo.NODE:
-		path = topo.PHB
+	case path == record.PathNODE:
+		path = record.PathPHB
 	case strings.HasPrefix(path, "NV") && path != "NVB":
 		path = "NVL"
 	}
@@ -92,7 +92,7 @@ func (n gpuTopology) whyNoP2P(a, b gpu.Info) string {
 		path = n.t.Paths[i][j]
 	}
 	to, origin := n.p2pLevel()
-	if n.env.P2PLevel == "" && (path == topo.Unknown || n.hasUnknownNVLinks(a) || n.hasUnknownNVLinks(b)) || withinLevel(path, to) {
+	if n.env.P2PLevel == "" && (path == record.PathUnknown || n.hasUnknownNVLinks(a) || n.hasUnknownNVLinks(b)) || withinLevel(path, to) {
 		return ""
 	}
 	return fmt.Sprintf("%s and the path between them is %s", origin, path)
@@ -146,7 +146,7 @@ func (n gpuTopology) whyNoGDR(g gpu.Info, device string) string {
 
 // whyTooFar is whyNoGDR, except that an unknown path counts only if the user has set a level.
 func (n gpuTopology) whyTooFar(g gpu.Info, device string) string {
-	if path := n.pathToNIC(g, device); n.env.GDRLevel == "" && (path == unknownPath || path == topo.Unknown) {
+	if path := n.pathToNIC(g, device); n.env.GDRLevel == "" && (path == unknownPath || path == record.PathUnknown) {
 		return ""
 	}
 	return n.whyNoGDR(g, device)

@@ -252,7 +252,7 @@ func TestKnownTimeOfEachMode(t *testing.T) {
 		}
 	}})
 	for mode, known := range map[string]time.Duration{
-		launch.Barrier: delay, launch.Blocking: delay, launch.Pipelined: delay, launch.BarrierTimed: 2 * delay,
+		record.Barrier: delay, record.Blocking: delay, record.Pipelined: delay, record.BarrierTimed: 2 * delay,
 	} {
 		for _, b := range []launch.BatchBody{{Aggregate: 1}, {Aggregate: 3}} {
 			b.Mode, b.Iterations, b.Starts, sent = mode, iterations, true, 0
@@ -269,7 +269,7 @@ func TestKnownTimeOfEachMode(t *testing.T) {
 				t.Errorf("%+v: CPU time %g, want the mean of %g", b, k.cpuSeconds, k.seconds)
 			}
 			// The reply has made k.starts the earliest of both ranks.
-			if gap := k.starts[1] - k.starts[0]; mode == launch.Blocking && (gap < least*float64(b.Aggregate) || gap > took) {
+			if gap := k.starts[1] - k.starts[0]; mode == record.Blocking && (gap < least*float64(b.Aggregate) || gap > took) {
 				t.Errorf("%+v: the second sample began after %g s, of %g s in all", b, gap, took)
 			}
 		}
@@ -285,7 +285,7 @@ func TestKnownTimeOfQueuedIterations(t *testing.T) {
 	}
 	const bytes, known = 4000, 1e-6
 	req := gpuRequest(t)
-	req.NoGraph, req.Mode = true, launch.Pipelined
+	req.NoGraph, req.Mode = true, record.Pipelined
 	l := new(openLaunch).open(t, req, 1)
 	for _, c := range []struct{ iterations, aggregate, launches, samples int }{
 		{4, 1, 0, 4}, {4, 3, 0, 4}, {5, 1, 2, 2}, {5, 3, 2, 2}, {maxQueued + 2, 1, 0, maxQueued + 2},
@@ -309,7 +309,7 @@ func TestRanksAreCombined(t *testing.T) {
 		record.AverageMean:  func(a, b, c float64) float64 { return (a + b + c) / 3 },
 		record.AverageRank0: func(a, _, _ float64) float64 { return a },
 	} {
-		b := launch.BatchBody{Mode: launch.Blocking, Iterations: 3, Aggregate: 1, Average: average, Starts: true}
+		b := launch.BatchBody{Mode: record.Blocking, Iterations: 3, Aggregate: 1, Average: average, Starts: true}
 		reply := command[launch.BatchReply](t, l, launch.KindBatch, b)[0]
 		for i, k := range ranks {
 			if want := combine(ranks[0].seconds[i], ranks[1].seconds[i], ranks[2].seconds[i]); !near(reply.Seconds[i], want) {

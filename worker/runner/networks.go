@@ -8,13 +8,14 @@ import (
 	"slices"
 	"syscall"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/rdma/naming"
 )
 
 // describeDataPorts tells the coordinator on which network each port is, and how near to each rank.
-func describeDataPorts(rails []rdma.Rail, at []rdma.Place, s rdma.Settings) (ports []launch.DataPort) {
+func describeDataPorts(rails []rdma.Rail, at []rdma.Place, s ncclenv.IB) (ports []launch.DataPort) {
 	var table []syscall.NetlinkMessage
 	if slices.ContainsFunc(rails, func(r rdma.Rail) bool { return r.Port.LinkLayer == naming.Ethernet }) {
 		table = readRoutes()

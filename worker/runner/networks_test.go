@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 )
@@ -28,7 +29,7 @@ func TestSubnetsOfDataPorts(t *testing.T) {
 		rail := railWithGID("mlx5_1", c.layer, c.gid, c.netdev)
 		rail.HCA.NUMA = new(1)
 		rails := []rdma.Rail{{}, rail} // the first has no GID
-		got := describeDataPorts(rails, []rdma.Place{{NUMA: new(0)}, {NUMA: new(1)}}, rdma.Settings{})
+		got := describeDataPorts(rails, []rdma.Place{{NUMA: new(0)}, {NUMA: new(1)}}, ncclenv.IB{})
 		got[0].Routes = nil // those of this machine
 		expectWhole(t, c.rule, got,
 			[]launch.DataPort{{Name: "mlx5_1:1", Addr: netip.MustParseAddr(c.gid), Subnet: c.want, Nearness: []int{0, 1}}})

@@ -205,8 +205,8 @@ func TestStoredRatesOfEachDirectionOfACopy(t *testing.T) {
 	}
 	type transfer struct{ op, firstGPU string }
 	want := map[transfer]float64{
-		{launch.HostToDevice, "GPU 0"}: 52, {launch.DeviceToHost, "GPU 0"}: 52, {launch.GPUToGPU, "GPU 0"}: 52,
-		{launch.HostToDevice, "GPU 1"}: 52, {launch.DeviceToHost, "GPU 1"}: 13, {launch.GPUToGPU, "GPU 1"}: 13,
+		{record.HostToDevice, "GPU 0"}: 52, {record.DeviceToHost, "GPU 0"}: 52, {record.GPUToGPU, "GPU 0"}: 52,
+		{record.HostToDevice, "GPU 1"}: 52, {record.DeviceToHost, "GPU 1"}: 13, {record.GPUToGPU, "GPU 1"}: 13,
 	}
 	all, _ := deviceTests(t, 1)
 	expectKnown(t, "results", len(all), len(want))

@@ -22,7 +22,7 @@ import (
 
 // readPorts returns the active ports that the settings select, the reason for skipping each other port, and all
 // devices.
-func (r *runner) readPorts(s rdma.Settings) (rails []rdma.Rail, passed []string, hcas []rdma.HCA, err error) {
+func (r *runner) readPorts(s ncclenv.IB) (rails []rdma.Rail, passed []string, hcas []rdma.HCA, err error) {
 	if hcas, err = rdma.HCAs(r.root); err == nil {
 		err = rdma.MarkHidden(r.root, hcas)
 	}
@@ -42,7 +42,7 @@ func (r *runner) tree() topo.Tree {
 	return topo.ReadTree(r.root, r.spec.Variables()[ncclenv.TopoFileName])
 }
 
-func (r *runner) dataPorts(hcas []rdma.HCA, s rdma.Settings) rdma.NodePorts {
+func (r *runner) dataPorts(hcas []rdma.HCA, s ncclenv.IB) rdma.NodePorts {
 	return rdma.DataPorts(hcas, r.tree().GPUPlaces(), s.HCA)
 }
 
@@ -139,7 +139,7 @@ func (r *runner) openRails(names []string, maxPorts int) (launch.RDMA, error) {
 }
 
 // openBundles opens the ports of all ranks, or none.
-func (r *runner) openBundles(bundles [][]rdma.Rail, s rdma.Settings) error {
+func (r *runner) openBundles(bundles [][]rdma.Rail, s ncclenv.IB) error {
 	err := r.onRanks(r.ranks, func(k *rank) error {
 		for _, rail := range bundles[k.global-r.first] {
 			d, err := rdma.Open(rail, s)
@@ -219,7 +219,7 @@ type portAssignment struct {
 func (a portAssignment) hasNearest() bool { return len(a.idle) == 0 || !a.sharesNear }
 
 // assignPorts assigns ports to the ranks.
-func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []string, s rdma.Settings, maxPorts int,
+func (r *runner) assignPorts(rails []rdma.Rail, sorted rdma.NodePorts, names []string, s ncclenv.IB, maxPorts int,
 ) (portAssignment, error) {
 	at := make([]rdma.Place, len(r.ranks))
 	gpus := r.gpuPlaces()

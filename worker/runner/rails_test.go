@@ -56,7 +56,7 @@ func TestRailOfGPU(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rails, passed := rdma.Rails(hcas, rdma.Settings{})
+	rails, passed := rdma.Rails(hcas, ncclenv.IB{})
 	if len(rails) != 6 {
 		t.Fatalf("rails %v, passed over %v", rails, passed)
 	}
@@ -64,7 +64,7 @@ func TestRailOfGPU(t *testing.T) {
 	for _, gpus := range [][]gpu.Info{r.gpus.own, nil} {
 		r.gpus.own = gpus
 		at := r.gpuPlaces()
-		data, _ := rdma.ComputeRails(rails, rdma.NodePorts{}, at, rdma.Settings{})
+		data, _ := rdma.ComputeRails(rails, rdma.NodePorts{}, at, ncclenv.IB{})
 		for i, got := range rdma.AssignRails(data, at) {
 			if i >= len(want) || got.HCA.Name != want[i] {
 				t.Errorf("GPU %d takes %s, want %v", i, got, want)
@@ -423,7 +423,7 @@ func TestDataDirectOfAnyRankIsReported(t *testing.T) {
 		r.closeRails()
 	}
 	for disabled, want := range map[bool]string{false: "0000:59:00.0", true: ""} {
-		_, _, hcas, err := r.readPorts(rdma.Settings{DataDirect: 1, Disable: disabled})
+		_, _, hcas, err := r.readPorts(ncclenv.IB{DataDirect: 1, Disable: disabled})
 		must(t, err)
 		expectWhole(t, "the function is located unless RDMA is off", hcas[2].DataDirect, want)
 	}

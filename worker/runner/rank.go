@@ -193,7 +193,7 @@ func (r *runner) runBatch(b launch.BatchBody) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	reply := launch.BatchReply{Seconds: make([]float64, b.Samples()), Agreed: b.Mode == launch.Barrier}
+	reply := launch.BatchReply{Seconds: make([]float64, b.Samples()), Agreed: b.Mode == record.Barrier}
 	for _, k := range r.ranks {
 		if r.active.timesWaits() {
 			reply.Waits = append(reply.Waits, k.waits.Times())

@@ -41,7 +41,7 @@ func TestKnownReplyToABatch(t *testing.T) {
 	for local, hours := range map[int][]int{0: {8, 2, 20}, 2: {4, 30, 14}, 3: {6, 10, 2}} {
 		r.ranks[local].parent = (&pastBarriers{hours: hours}).serveUntilCleanup(t)
 	}
-	batch := launch.BatchBody{Mode: launch.Barrier, Iterations: 3, Aggregate: 2, Starts: true}
+	batch := launch.BatchBody{Mode: record.Barrier, Iterations: 3, Aggregate: 2, Starts: true}
 	for average, want := range map[string]struct {
 		hours []int
 		ranks int
@@ -77,7 +77,7 @@ func TestGarbageIsCollectedEvery16MiB(t *testing.T) {
 	for name, command := range map[string]func(){
 		"case": prepare,
 		"batch": func() {
-			replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1})
+			replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: record.Blocking, Iterations: 1, Aggregate: 1})
 		},
 		"stream": func() {
 			replyTo[struct{}](t, r, launch.KindStreamStart, launch.StreamTest{Roles: []launch.StreamRole{launch.StreamIdle}})

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
 	"busbw/reports/skiptest"
@@ -89,7 +90,7 @@ func TestRoutesBetweenRails(t *testing.T) {
 	ip("route add 192.0.2.0/24 via 192.0.2.65 dev rail1 table 7", "rule add from 192.0.2.66 table 7")
 	expectPrinted(t, "a route for the source address", "[]", networksOfRails(a, b))
 	var routes []string
-	for _, p := range describeDataPorts([]rdma.Rail{b}, nil, rdma.Settings{})[0].Routes {
+	for _, p := range describeDataPorts([]rdma.Rail{b}, nil, ncclenv.IB{})[0].Routes {
 		if p.Addr().Is4() {
 			routes = append(routes, p.String())
 		}

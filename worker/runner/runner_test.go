@@ -165,7 +165,7 @@ func testRequest(t *testing.T, env ...string) *bench.Request {
 	return &bench.Request{Ops: schedule.Ops(), Algorithms: bench.Algorithms(), Scopes: launch.Scopes(), Sizes: []int64{4, 4096, 100_000},
 		Dtype: reduce.Float, Redop: reduce.Sum, InPlace: []bool{false, true}, Iterations: 2, Time: time.Millisecond,
 		Warmup: 1, Aggregate: 1,
-		Checks: 2, Mode: launch.Barrier, Settings: settings,
+		Checks: 2, Mode: record.Barrier, Settings: settings,
 		SkipLimits: true} // measuring the limits takes seconds
 }
 
@@ -262,9 +262,9 @@ func TestSharedMemoryDisabled(t *testing.T) {
 }
 
 func TestModes(t *testing.T) {
-	for _, mode := range []string{launch.Barrier, launch.BarrierTimed, launch.Pipelined} {
+	for _, mode := range []string{record.Barrier, record.BarrierTimed, record.Pipelined} {
 		req := testRequest(t)
-		req.Mode, req.Aggregate, req.Warmup, req.Rotate = mode, 3, -1, mode == launch.Barrier || !testing.Short()
+		req.Mode, req.Aggregate, req.Warmup, req.Rotate = mode, 3, -1, mode == record.Barrier || !testing.Short()
 		req.Ops, req.Algorithms, req.Sizes = []schedule.Op{schedule.AllReduce}, []string{"auto"}, []int64{64}
 		for _, r := range measureAll(t, testSpec(nil, 2, 1), withScopes(req, "global")) {
 			if r.Mode != mode || r.Aggregate != 3 || r.Warmup < 2 {

@@ -13,6 +13,7 @@ import (
 	"busbw/collectives/host"
 	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
+	"busbw/reports/record"
 )
 
 // The demoted thread is sysmon, which keeps waking while a rank spins, and ranks keep their policy. The test runs
@@ -115,7 +116,7 @@ func TestMeasurementsDemoteSysmon(t *testing.T) {
 	r := unopenedNode(t, 1, 0)
 	r.active = &activeCase{}
 	for kind, body := range map[string]any{
-		launch.KindBatch:       launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1},
+		launch.KindBatch:       launch.BatchBody{Mode: record.Blocking, Iterations: 1, Aggregate: 1},
 		launch.KindStreamStart: launch.StreamTest{},
 	} {
 		threads := threadIDs()

@@ -109,7 +109,7 @@ func (s *sequence) next() bench.Case {
 		r.Scopes, r.InPlace = []string{pick(random, launch.Scopes()...)}, []bool{pick(random, false, true)}
 		r.Sizes = []int64{64 + random.Int64N(1<<pick(random, 4, 12, 16, 19))}
 		r.Dtype, r.Root, r.Unalign = pick(random, reduce.Float, reduce.Half, reduce.Int64), random.IntN(2), pick(random, 0, 0, 1)
-		r.Mode, r.Aggregate, r.NoGraph = pick(random, launch.Barrier, launch.Pipelined), pick(random, 1, 1, 2), random.IntN(3) == 0
+		r.Mode, r.Aggregate, r.NoGraph = pick(random, record.Barrier, record.Pipelined), pick(random, 1, 1, 2), random.IntN(3) == 0
 		if s.nccl {
 			r.Register = []string{pick(random, launch.RegisterModes()...)}
 		}
@@ -175,7 +175,7 @@ func TestRandomSequences(t *testing.T) {
 // interrupt ends the runners' input during a long case.
 func (s *sequence) interrupt(t *testing.T) {
 	c := s.next()
-	s.req.Iterations, s.req.Mode = maxIterations, launch.Pipelined // so that work is queued
+	s.req.Iterations, s.req.Mode = maxIterations, record.Pipelined // so that work is queued
 	after := time.Duration(100+s.random.IntN(100)) * time.Millisecond
 	time.AfterFunc(after, func() {
 		for _, w := range s.pipes.in {

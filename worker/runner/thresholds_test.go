@@ -10,6 +10,7 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
+	"busbw/reports/record"
 )
 
 func TestLimitsOfABatch(t *testing.T) {
@@ -18,7 +19,7 @@ func TestLimitsOfABatch(t *testing.T) {
 		{Iterations: 1_000_000, Aggregate: 100_000}: true, {Iterations: 1_000_001, Aggregate: 1}: false, {Iterations: 1, Aggregate: 100_001}: false,
 		{Iterations: 1, Aggregate: 1, Replay: true}: false,
 	} {
-		b.Mode = launch.Pipelined
+		b.Mode = record.Pipelined
 		if err := validateBatch(b, &activeCase{}); (err == nil) != valid {
 			t.Errorf("%+v: %v", b, err)
 		}

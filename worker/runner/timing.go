@@ -7,6 +7,7 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/collectives/transport"
 	"busbw/coordinator/launch"
+	"busbw/reports/record"
 )
 
 // machineClock reads CLOCK_MONOTONIC, which all processes of a machine share. Package time reads the same
@@ -35,12 +36,12 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) er
 		k.waits = k.gpuCtx.Waits()
 		k.waits.Reset(machineClock)
 	}
-	if c.onGPUs && (b.Mode == launch.Pipelined || b.Aggregate > 1) {
+	if c.onGPUs && (b.Mode == record.Pipelined || b.Aggregate > 1) {
 		if err := k.recordGraphs(c); err != nil {
 			return err
 		}
 	}
-	if c.onGPUs && b.Mode == launch.Pipelined {
+	if c.onGPUs && b.Mode == record.Pipelined {
 		return k.runQueued(c, b, abort)
 	}
 	offset := 0.0
@@ -50,7 +51,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) er
 			return err
 		}
 	}
-	if b.Mode == launch.Pipelined || b.Mode == launch.Blocking {
+	if b.Mode == record.Pipelined || b.Mode == record.Blocking {
 		if err := k.barriers().Barrier(); err != nil {
 			return err
 		}
@@ -65,14 +66,14 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) er
 	for i := range k.seconds {
 		t0, began, buffers := t1, 0.0, k.nextBuffers() // choosing buffers is not part of the collective
 		switch b.Mode {
-		case launch.Barrier:
+		case record.Barrier:
 			start, late, err := k.barriers().StartTogether(first)
 			if err != nil {
 				return err
 			}
 			began = late.Seconds()
 			t0 = timedFrom(start, machineClock(), late)
-		case launch.BarrierTimed:
+		case record.BarrierTimed:
 			t0 = machineClock()
 			for range n { // nccl-tests has one for each collective, all before the group is launched
 				if err := k.barriers().BarrierFrom(first); err != nil {
@@ -87,7 +88,7 @@ func (k *rank) run(c *activeCase, b launch.BatchBody, abort *transport.Abort) er
 		t1 = machineClock()
 		k.waits.Stop(t1)
 		if i < len(k.starts) {
-			if b.Mode != launch.Barrier {
+			if b.Mode != record.Barrier {
 				began = offset + t0.Seconds()
 			}
 			k.starts[i] = began
@@ -117,7 +118,7 @@ func (c *activeCase) collectivesPerSample(b launch.BatchBody) int {
 // first rank in this process records them.
 func (k *rank) recordStarts(b launch.BatchBody) (offset float64, err error) {
 	reported := true
-	if k.multiMachine && b.Mode != launch.Barrier {
+	if k.multiMachine && b.Mode != record.Barrier {
 		if offset, reported, err = k.barriers().ClockOffset(func() float64 { return machineClock().Seconds() }); err != nil {
 			return 0, err
 		}

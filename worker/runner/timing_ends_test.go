@@ -25,7 +25,7 @@ func modelledClock() time.Duration {
 // likeNCCLTests returns the request of --as. Its ranks are threads, which share the fakes with the test.
 func likeNCCLTests(t *testing.T) *bench.Request {
 	req := withScopes(ncclRequest(t, record.NCCLEngine), record.GlobalScope)
-	req.Mode, req.Average, req.Iterations, req.Warmup, req.Checks = launch.Pipelined, record.AverageMean, 20, 1, 1
+	req.Mode, req.Average, req.Iterations, req.Warmup, req.Checks = record.Pipelined, record.AverageMean, 20, 1, 1
 	req.EmptyRows, req.Rotate, req.Layout = true, true, record.Threads
 	return req
 }
@@ -127,7 +127,7 @@ func TestWhenEachIterationIsTimed(t *testing.T) {
 	for name, change := range map[string]func(*bench.Request){
 		"-I":     func(r *bench.Request) { r.TimesEach = true },
 		"-G":     func(r *bench.Request) { r.GraphLaunches = 20 },
-		"-z 3":   func(r *bench.Request) { r.Mode = launch.Barrier },
+		"-z 3":   func(r *bench.Request) { r.Mode = record.Barrier },
 		"median": func(r *bench.Request) { r.Average = "" },
 		"native": func(r *bench.Request) { r.Engines = []string{record.NativeEngine} },
 	} {
@@ -151,7 +151,7 @@ func TestQueueIsBoundedWhenOnlyEndsAreTimed(t *testing.T) {
 	must(t, r.onActiveRanks(func(k *rank) error { return k.gpuCtx.ReserveStamps(maxQueued + 1) })) // as the warm-up does
 	before := k.arrived.Load()
 	go func() {
-		_, err := r.runBatch(launch.BatchBody{Mode: launch.Pipelined, Iterations: 10 * maxQueued, Aggregate: 1, EndsOnly: true})
+		_, err := r.runBatch(launch.BatchBody{Mode: record.Pipelined, Iterations: 10 * maxQueued, Aggregate: 1, EndsOnly: true})
 		ended <- err
 	}()
 	for k.arrived.Load() < before+maxQueued {

@@ -78,12 +78,12 @@ func TestWaitsOfEachMode(t *testing.T) {
 				mode, wait       string
 				aggregate, waits int // waits per rank and iteration
 			}{
-				{launch.Pipelined, record.WaitPerBatch, 1, 0},
-				{launch.Pipelined, record.WaitPerBatch, 3, 0},
-				{launch.Blocking, record.WaitPerIteration, 1, 1},
-				{launch.Blocking, record.WaitPerIteration, 3, 1},
-				{launch.BarrierTimed, record.WaitPerIteration, 3, 1},
-				{launch.Barrier, record.WaitPerIteration, 3, 1},
+				{record.Pipelined, record.WaitPerBatch, 1, 0},
+				{record.Pipelined, record.WaitPerBatch, 3, 0},
+				{record.Blocking, record.WaitPerIteration, 1, 1},
+				{record.Blocking, record.WaitPerIteration, 3, 1},
+				{record.BarrierTimed, record.WaitPerIteration, 3, 1},
+				{record.Barrier, record.WaitPerIteration, 3, 1},
 			} {
 				req.Mode, req.Aggregate = c.mode, c.aggregate
 				waits := func(iterations int) int {
@@ -123,7 +123,7 @@ func TestLongQueue(t *testing.T) {
 				return
 			}
 			req := ncclRequest(t, path.engine)
-			req.NoGraph, req.Mode, req.Iterations, req.Warmup, req.CPUTime = path.noGraph, launch.Pipelined, maxQueued+100, 20, true
+			req.NoGraph, req.Mode, req.Iterations, req.Warmup, req.CPUTime = path.noGraph, record.Pipelined, maxQueued+100, 20, true
 			r := oneCase(t, req, path.nodes)()
 			if len(r.Seconds) != req.Iterations || slices.Min(r.Seconds) <= 0 || r.CPUSeconds == nil || *r.CPUSeconds <= 0 {
 				t.Errorf("%d samples from %g s, CPU time %v", len(r.Seconds), slices.Min(r.Seconds), r.CPUSeconds)
@@ -140,7 +140,7 @@ func TestGraphLaunches(t *testing.T) {
 				return
 			}
 			req := ncclRequest(t, path.engine)
-			req.NoGraph, req.Mode, req.Iterations, req.Aggregate, req.GraphLaunches = path.noGraph, launch.Pipelined, 5, 2, 3
+			req.NoGraph, req.Mode, req.Iterations, req.Aggregate, req.GraphLaunches = path.noGraph, record.Pipelined, 5, 2, 3
 			if r := oneCase(t, req, path.nodes)(); len(r.Seconds) != 3 || r.GraphLaunches != 3 || r.Iterations() != 5 {
 				t.Errorf("%d samples of %d launches with %d iterations", len(r.Seconds), r.GraphLaunches, r.Iterations())
 			}
@@ -155,7 +155,7 @@ func TestUnalignedOnDefaultStream(t *testing.T) {
 	}
 	for _, req := range []*bench.Request{testRequest(t), ncclRequest(t, record.NativeEngine, record.NCCLEngine)} {
 		req.Algorithms, req.Sizes, req.Dtype, req.Checks = []string{"auto"}, []int64{12_288}, reduce.Half, 1
-		req.Unalign, req.NullStream, req.Mode = 3, true, launch.Pipelined
+		req.Unalign, req.NullStream, req.Mode = 3, true, record.Pipelined
 		measureSample(t, testSpec(nil, 3), withScopes(req, record.GlobalScope), 12)
 	}
 }
@@ -184,7 +184,7 @@ func TestCallsOfNCCL(t *testing.T) {
 	}
 	req := ncclRequest(t, record.NCCLEngine)
 	req.Layout = record.Threads                                                     // the counters are those of this process
-	req.Mode, req.Iterations, req.Aggregate, req.Checks = launch.Pipelined, 2, 4, 0 // few, so that a busy machine needs one batch too
+	req.Mode, req.Iterations, req.Aggregate, req.Checks = record.Pipelined, 2, 4, 0 // few, so that a busy machine needs one batch too
 	measure := oneCase(t, req, []int{2})
 	measure() // logs the start
 	for _, req.GraphLaunches = range []int{0, 2} {
@@ -219,7 +219,7 @@ func TestFailureWhileQueued(t *testing.T) {
 				return
 			}
 			req := ncclRequest(t, c.engine)
-			req.Mode, req.Iterations, req.GraphLaunches, req.Checks = launch.Pipelined, 100, c.graph, 0
+			req.Mode, req.Iterations, req.GraphLaunches, req.Checks = record.Pipelined, 100, c.graph, 0
 			req.Layout = record.Threads // the fake counts the calls of one process
 			s, one := openOneCase(t, req, []int{2})
 			if _, err := s.Measure(t.Context(), one); err == nil || !strings.Contains(err.Error(), "ILLEGAL_ADDRESS") {
@@ -235,7 +235,7 @@ func TestValidatedGraphsLaunchTogether(t *testing.T) {
 		return
 	}
 	req := ncclRequest(t, record.NCCLEngine)
-	req.Mode, req.GraphLaunches, req.Checks = launch.Pipelined, 1, 1
+	req.Mode, req.GraphLaunches, req.Checks = record.Pipelined, 1, 1
 	req.Layout = record.Threads // the fake counts the calls of one process
 	s, one := openOneCase(t, req, []int{4})
 	if _, err := s.Measure(t.Context(), one); err == nil || !strings.Contains(err.Error(), "ILLEGAL_ADDRESS") {
@@ -253,7 +253,7 @@ func TestUnequalGroupsOnGPUs(t *testing.T) {
 	}
 	for _, rule := range skiptest.First(1, []string{"DIV 3", "MOD 2", "DIV 4"}) {
 		req := withScopes(ncclRequest(t, record.NativeEngine, record.NCCLEngine), record.GlobalScope)
-		req.Sizes, req.Mode, req.Aggregate, req.Checks = []int64{1200}, launch.Pipelined, 2, 1
+		req.Sizes, req.Mode, req.Aggregate, req.Checks = []int64{1200}, record.Pipelined, 2, 1
 		var err error
 		if req.Split, err = record.ParseSplit(rule); err != nil {
 			t.Fatal(err)
@@ -278,7 +278,7 @@ func TestSamplesOfOneQueuedBatch(t *testing.T) {
 		{Iterations: 2, Aggregate: 3, Replay: true}: 30,
 		{Iterations: 1026, Aggregate: 1}:            1026, // two more than are queued at once
 	} {
-		batch.Mode = launch.Pipelined
+		batch.Mode = record.Pipelined
 		runs, began := r.ranks[0].exec.Progress().Runs, time.Now()
 		got := replyTo[launch.BatchReply](t, r, launch.KindBatch, batch)
 		took := time.Since(began)
@@ -291,7 +291,7 @@ func TestSamplesOfOneQueuedBatch(t *testing.T) {
 			t.Errorf("%+v: %s of queuing, %s with the waits, in %s", batch, queuing, metered, took)
 		}
 	}
-	got := replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: launch.Blocking, Iterations: 1, Aggregate: 1})
+	got := replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: record.Blocking, Iterations: 1, Aggregate: 1})
 	if w := got.Waits[0]; w.Driver <= 0 || (w.Driver+w.Stream).Seconds() > got.Seconds[0] || got.CPUSeconds != got.Seconds[0] {
 		t.Errorf("blocking: %+v", got)
 	}
@@ -307,10 +307,10 @@ func TestGraphsAreRecordedBeforeQueuedIterations(t *testing.T) {
 		batch launch.BatchBody
 		want  uint64
 	}{ // 16 runs record the graphs
-		"pipelined":              {[]int{2, 3}, launch.BatchBody{Mode: launch.Pipelined, Aggregate: 1}, 16 + 2},
-		"aggregated":             {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 2}, 16 + 4},
-		"single":                 {[]int{2, 3}, launch.BatchBody{Mode: launch.Blocking, Aggregate: 1}, 2},
-		"one rank has no graphs": {[]int{2}, launch.BatchBody{Mode: launch.Pipelined, Aggregate: 1}, 2},
+		"pipelined":              {[]int{2, 3}, launch.BatchBody{Mode: record.Pipelined, Aggregate: 1}, 16 + 2},
+		"aggregated":             {[]int{2, 3}, launch.BatchBody{Mode: record.Blocking, Aggregate: 2}, 16 + 4},
+		"single":                 {[]int{2, 3}, launch.BatchBody{Mode: record.Blocking, Aggregate: 1}, 2},
+		"one rank has no graphs": {[]int{2}, launch.BatchBody{Mode: record.Pipelined, Aggregate: 1}, 2},
 	} {
 		b := groupsBody(r, c.ranks)
 		b.Graph, b.Algorithm, c.batch.Iterations = true, "direct", 1
@@ -331,10 +331,10 @@ func TestLaunchesOfABatchOnNCCL(t *testing.T) {
 	b.Captured = 5
 	replyTo[launch.CaseReply](t, r, launch.KindCase, b)
 	for batch, want := range map[launch.BatchBody][]int{ // finished calls, and launches of the graph
-		{Mode: launch.Blocking, Aggregate: 1}:                {3, 0},
-		{Mode: launch.Blocking, Aggregate: 2}:                {3, 0},
-		{Mode: launch.Pipelined, Aggregate: 2}:               {3, 0},
-		{Mode: launch.Pipelined, Aggregate: 2, Replay: true}: {5 + 3, 3},
+		{Mode: record.Blocking, Aggregate: 1}:                {3, 0},
+		{Mode: record.Blocking, Aggregate: 2}:                {3, 0},
+		{Mode: record.Pipelined, Aggregate: 2}:               {3, 0},
+		{Mode: record.Pipelined, Aggregate: 2, Replay: true}: {5 + 3, 3},
 	} {
 		batch.Iterations = 3
 		calls, graphs := r.progress().Iteration, launchedGraphs()
@@ -359,7 +359,7 @@ func TestBatchOnAGPUHasOneBarrierAndStopsItsMeter(t *testing.T) {
 	}
 	others := &pastBarriers{}
 	r, k := loneRank(t, others, true)
-	for _, mode := range []string{launch.Pipelined, launch.Blocking} {
+	for _, mode := range []string{record.Pipelined, record.Blocking} {
 		others.calls = nil
 		got := replyTo[launch.BatchReply](t, r, launch.KindBatch, launch.BatchBody{Mode: mode, Iterations: 2, Aggregate: 1})
 		expectKnown(t, mode, others.calls, []string{"barrier -1"})
@@ -370,8 +370,8 @@ func TestBatchOnAGPUHasOneBarrierAndStopsItsMeter(t *testing.T) {
 
 func TestFirstFailureEndsABatch(t *testing.T) {
 	for name, batch := range map[string]launch.BatchBody{
-		"aggregated": {Mode: launch.Blocking, Iterations: 1, Aggregate: 3},
-		"replayed":   {Mode: launch.Pipelined, Iterations: 1, Aggregate: 1, Replay: true},
+		"aggregated": {Mode: record.Blocking, Iterations: 1, Aggregate: 3},
+		"replayed":   {Mode: record.Pipelined, Iterations: 1, Aggregate: 1, Replay: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if !onFakeGPUs(t) {

@@ -12,6 +12,7 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/collectives/waits"
 	"busbw/coordinator/launch"
+	"busbw/reports/record"
 )
 
 // Processes agree on a start time by this clock, so it must equal the kernel's, including its epoch.
@@ -61,11 +62,11 @@ func TestBarriersOfEachMode(t *testing.T) {
 		call  string
 		calls int
 	}{
-		"pipelined: one before the batch": {launch.Pipelined, schedule.Broadcast, "barrier -1", 1},
-		"blocking: one before the batch":  {launch.Blocking, schedule.AllReduce, "barrier -1", 1},
-		"a start per iteration":           {launch.Barrier, schedule.Reduce, "start -1", 2},
-		"a broadcast starts at its root":  {launch.Barrier, schedule.Broadcast, "start 5", 2},
-		"timed: one per collective":       {launch.BarrierTimed, schedule.Scatter, "barrier 5", 6},
+		"pipelined: one before the batch": {record.Pipelined, schedule.Broadcast, "barrier -1", 1},
+		"blocking: one before the batch":  {record.Blocking, schedule.AllReduce, "barrier -1", 1},
+		"a start per iteration":           {record.Barrier, schedule.Reduce, "start -1", 2},
+		"a broadcast starts at its root":  {record.Barrier, schedule.Broadcast, "start 5", 2},
+		"timed: one per collective":       {record.BarrierTimed, schedule.Scatter, "barrier 5", 6},
 	} {
 		r.active.Op, r.active.Root, others.calls, k.next = c.op, 5, nil, 0
 		runs, began := k.exec.Progress().Runs, machineClock()
@@ -98,7 +99,7 @@ func TestStartsAreOnTheClockOfTheFirstRank(t *testing.T) {
 		k.multiMachine, others.offset = c.multiMachine, c.offset
 		earliest := machineClock().Seconds() + c.wantOffset
 		must(t, k.run(r.active,
-			launch.BatchBody{Mode: launch.Blocking, Iterations: c.iterations, Aggregate: 1, Starts: true}, r.abort))
+			launch.BatchBody{Mode: record.Blocking, Iterations: c.iterations, Aggregate: 1, Starts: true}, r.abort))
 		latest := machineClock().Seconds() + c.wantOffset
 		expectKnown(t, name, len(k.starts), c.wantStarts)
 		for i, s := range k.starts {
@@ -109,7 +110,7 @@ func TestStartsAreOnTheClockOfTheFirstRank(t *testing.T) {
 		}
 	}
 	k.multiMachine, others.offset = true, 0
-	must(t, k.run(r.active, launch.BatchBody{Mode: launch.Barrier, Iterations: 1, Aggregate: 1, Starts: true}, r.abort))
+	must(t, k.run(r.active, launch.BatchBody{Mode: record.Barrier, Iterations: 1, Aggregate: 1, Starts: true}, r.abort))
 	expectKnown(t, "an agreed start needs no offset", wholeHours(k.starts...), []int{5})
 }
 
@@ -123,7 +124,7 @@ func TestToleranceOfAStart(t *testing.T) {
 func TestTimedBarrierStartsItsOwnClock(t *testing.T) {
 	r, k := loneRank(t, &pastBarriers{}, false)
 	k.parent, k.waits = nil, new(waits.Meter) // the meter of an earlier case
-	must(t, k.run(r.active, launch.BatchBody{Mode: launch.BarrierTimed, Iterations: 256, Aggregate: 1, Starts: true}, r.abort))
+	must(t, k.run(r.active, launch.BatchBody{Mode: record.BarrierTimed, Iterations: 256, Aggregate: 1, Starts: true}, r.abort))
 	untimed := k.starts[255] - k.starts[0]
 	for _, s := range k.seconds[:255] {
 		untimed -= s

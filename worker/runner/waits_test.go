@@ -5,7 +5,6 @@ package runner
 import (
 	"testing"
 
-	"busbw/coordinator/launch"
 	"busbw/reports/record"
 	"busbw/reports/skiptest"
 )
@@ -20,7 +19,7 @@ func TestWaitTimesAreRecorded(t *testing.T) {
 			req := ncclRequest(t, path.engine)
 			req.NoGraph, req.Iterations, req.Warmup, req.Checks = path.noGraph, 4, 8, 1
 			measure := oneCase(t, req, path.nodes)
-			for _, req.Mode = range []string{launch.Barrier, launch.BarrierTimed, launch.Blocking, launch.Pipelined} {
+			for _, req.Mode = range []string{record.Barrier, record.BarrierTimed, record.Blocking, record.Pipelined} {
 				for _, req.Aggregate = range skiptest.First(1, []int{3, 1}) {
 					r := measure()
 					if (r.Waits == nil) != (path.engine == record.NCCLEngine) {
@@ -41,7 +40,7 @@ func checkWaits(t *testing.T, r record.Result, betweenNodes bool) {
 	if median.Stream+slowest.Stream == 0 || slowest.Driver == 0 || !betweenNodes && slowest.NIC != 0 {
 		t.Errorf("%s, -m %d: %+v", r.Mode, r.Aggregate, *r.Waits)
 	}
-	if r.Mode == launch.Pipelined { // its times come from the GPU's clock
+	if r.Mode == record.Pipelined { // its times come from the GPU's clock
 		return
 	}
 	const rounding = 2e-9 // of four times to nanoseconds

@@ -145,7 +145,7 @@ func pathAnomalies(t record.Topology) (out []string) {
 	var profile, significant []string
 	var which []int
 	for i := range t.GPUs {
-		if slices.Contains(isolated, i) || slices.Contains(t.Paths[i][:len(t.GPUs)], Unknown) {
+		if slices.Contains(isolated, i) || slices.Contains(t.Paths[i][:len(t.GPUs)], record.PathUnknown) {
 			continue
 		}
 		count := map[string]int{}
@@ -188,15 +188,15 @@ func pathAnomalies(t record.Topology) (out []string) {
 func nicAnomalies(t record.Topology) (out []string) {
 	labels := sliceutil.Map(t.Use, func(u record.Affinity) string { return u.Path })
 	usual, ok := majority(labels)
-	if len(labels) > 1 && !slices.ContainsFunc(labels, func(w string) bool { return w != SYS }) {
+	if len(labels) > 1 && !slices.ContainsFunc(labels, func(w string) bool { return w != record.PathSYS }) {
 		return []string{"no GPU has a NIC on its socket: all paths cross the link between sockets (SYS)"}
 	}
 	for _, u := range t.Use {
 		switch {
-		case len(u.NICs) == 0, u.Path == Unknown:
-		case u.Path == SYS && numaNodeHasNIC(t, u.GPU):
+		case len(u.NICs) == 0, u.Path == record.PathUnknown:
+		case u.Path == record.PathSYS && numaNodeHasNIC(t, u.GPU):
 			out = append(out, fmt.Sprintf("GPU%d has a SYS path to every NIC, although its NUMA node has one", u.GPU))
-		case u.Path == SYS:
+		case u.Path == record.PathSYS:
 			out = append(out, fmt.Sprintf("GPU%d has no NIC on its socket: "+
 				"the nearest, %s, is across the link between sockets (SYS)", u.GPU, t.NICs[u.NICs[0]].Name))
 		case ok && distanceRank(u.Path) > distanceRank(usual):
@@ -212,7 +212,7 @@ func nicAnomalies(t record.Topology) (out []string) {
 func numaNodeHasNIC(t record.Topology, gpu int) bool {
 	for _, u := range t.Use {
 		a, b := t.GPUs[gpu].NUMA, t.GPUs[u.GPU].NUMA
-		if len(u.NICs) > 0 && u.Path != SYS && u.Path != Unknown && a != nil && b != nil && *a == *b {
+		if len(u.NICs) > 0 && u.Path != record.PathSYS && u.Path != record.PathUnknown && a != nil && b != nil && *a == *b {
 			return true
 		}
 	}
@@ -252,7 +252,7 @@ func majority(values []string) (string, bool) {
 // Otherwise it returns nil, because bridges may be installed on only a few cards.
 func IsolatedGPUs(t record.Topology) (out []int) {
 	for i := range t.GPUs {
-		if !slices.ContainsFunc(t.Paths[i][:len(t.GPUs)], func(w string) bool { return nvlinkCount(w) > 0 || w == Unknown }) {
+		if !slices.ContainsFunc(t.Paths[i][:len(t.GPUs)], func(w string) bool { return nvlinkCount(w) > 0 || w == record.PathUnknown }) {
 			out = append(out, i)
 		}
 	}

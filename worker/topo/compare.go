@@ -133,7 +133,7 @@ func comparableFacts(t record.Topology) (out []fact) {
 			if j >= len(t.GPUs) && !t.NICs[j-len(t.GPUs)].RDMA {
 				continue // interface names may differ between nodes
 			}
-			if w := t.Paths[i][j]; w != Unknown {
+			if w := t.Paths[i][j]; w != record.PathUnknown {
 				add(ns[i]+"–"+ns[j], w)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"busbw/collectives/ncclenv"
 	"busbw/rdma"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -19,7 +20,7 @@ func LocateDataDirect(root fs.FS) map[string]string {
 	if err != nil || rdma.MarkHidden(root, hcas) != nil { // the checks report that
 		return nil
 	}
-	rdma.LocateDataDirect(hcas, rdma.Settings{DataDirect: 1})
+	rdma.LocateDataDirect(hcas, ncclenv.IB{DataDirect: 1})
 	functions := map[string]string{}
 	for _, h := range hcas {
 		if h.DataDirect != "" {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/record"
 )
 
 // dumpCPU returns a CPU with a switch. Below it are a GPU, a NIC with the given link, and a second switch with another NIC.
@@ -25,7 +27,7 @@ func TestDumpPaths(t *testing.T) {
 		t.Fatalf("%d hosts", len(all))
 	}
 	got := all[0].WithAllAnomalies()
-	if want := []string{Self, "NV18", PIX, SYS, PXB, SYS}; !slices.Equal(got.Paths[0], want) || len(got.Odd) > 0 {
+	if want := []string{record.PathSelf, "NV18", record.PathPIX, record.PathSYS, record.PathPXB, record.PathSYS}; !slices.Equal(got.Paths[0], want) || len(got.Odd) > 0 {
 		t.Errorf("GPU0 has paths %v, want %v; anomalies %q", got.Paths[0], want, got.Odd)
 	}
 	if len(got.Shared) != 2 || got.Shared[0].Port != "0000:00:00.0" || got.Shared[0].Gen != 4 {

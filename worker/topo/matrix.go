@@ -11,34 +11,23 @@ import (
 	"busbw/worker/judge"
 )
 
-// Labels of the path between two devices, from near to far.
-const (
-	Self    = record.PathSelf
-	PIX     = record.PathPIX
-	PXB     = record.PathPXB
-	PHB     = record.PathPHB
-	NODE    = record.PathNODE
-	SYS     = record.PathSYS
-	XGMI    = record.PathXGMI
-	Unknown = record.PathUnknown
-)
-
 // legend explains the labels.
 var legend = []struct{ label, means string }{
-	{Self, "self"},
+	{record.PathSelf, "self"},
 	{"NV#", "# bonded NVLinks"},
-	{XGMI, "Infinity Fabric (AMD)"},
-	{PIX, "at most one PCIe bridge (one switch)"},
-	{PXB, "several PCIe bridges, without the host bridge"},
-	{PHB, "a PCIe host bridge (the CPU)"},
-	{NODE, "several host bridges of one NUMA node"},
-	{SYS, "the link between sockets"},
-	{Unknown, "unknown"},
+	{record.PathXGMI, "Infinity Fabric (AMD)"},
+	{record.PathPIX, "at most one PCIe bridge (one switch)"},
+	{record.PathPXB, "several PCIe bridges, without the host bridge"},
+	{record.PathPHB, "a PCIe host bridge (the CPU)"},
+	{record.PathNODE, "several host bridges of one NUMA node"},
+	{record.PathSYS, "the link between sockets"},
+	{record.PathUnknown, "unknown"},
 }
 
 // distanceRank orders the labels: smaller is nearer, and unknown is farthest.
 func distanceRank(label string) int {
-	if i := slices.Index([]string{Self, XGMI, PIX, PXB, PHB, NODE, SYS}, label); i >= 0 {
+	nearToFar := []string{record.PathSelf, record.PathXGMI, record.PathPIX, record.PathPXB, record.PathPHB, record.PathNODE, record.PathSYS}
+	if i := slices.Index(nearToFar, label); i >= 0 {
 		return i
 	}
 	if nvlinkCount(label) > 0 {
@@ -54,25 +43,25 @@ func Nearer(a, b string) bool { return distanceRank(a) < distanceRank(b) }
 // bridge per downstream port. So two devices on one switch are each one bridge below their common ancestor.
 func Distance(a, b Device) string {
 	if len(a.Path) == 0 || len(b.Path) == 0 {
-		return Unknown
+		return record.PathUnknown
 	}
 	if a.Address == b.Address {
-		return Self
+		return record.PathSelf
 	}
 	if a.Path[0] != b.Path[0] {
 		if a.NUMA == b.NUMA || a.NUMA != nil && b.NUMA != nil && *a.NUMA == *b.NUMA {
-			return NODE // also if neither has a NUMA node
+			return record.PathNODE // also if neither has a NUMA node
 		}
-		return SYS
+		return record.PathSYS
 	}
 	up, down := judge.BridgesBetween(a.ancestors(), b.ancestors())
 	switch shared := len(a.ancestors()) - len(up); {
 	case shared <= 1:
-		return PHB
+		return record.PathPHB
 	case len(up) <= 1 && len(down) <= 1:
-		return PIX
+		return record.PathPIX
 	}
-	return PXB
+	return record.PathPXB
 }
 
 // findBonds returns the pairs of GPUs that NVLink or XGMI connects. Through switches, a pair has the smaller of its
@@ -148,12 +137,12 @@ func buildMatrix(devices []Device, bonds []record.GPULink) [][]string {
 		for j := range m[i] {
 			m[i][j] = Distance(devices[i], devices[j])
 			if i == j {
-				m[i][j] = Self
+				m[i][j] = record.PathSelf
 			}
 		}
 	}
 	for _, b := range bonds {
-		w := XGMI
+		w := record.PathXGMI
 		if b.Links > 0 {
 			w = fmt.Sprintf("NV%d", b.Links)
 		}
@@ -227,7 +216,7 @@ func assignNICs(t record.Topology) (out []record.Affinity) {
 		best := 0
 		for i, nic := range t.NICs {
 			w := t.Paths[g][len(t.GPUs)+i]
-			if w == Unknown || nic.Role == record.RoleOther || anyIsUp && !mayBeUp(nic) {
+			if w == record.PathUnknown || nic.Role == record.RoleOther || anyIsUp && !mayBeUp(nic) {
 				continue
 			}
 			switch r := distanceRank(w); {

@@ -171,18 +171,18 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 	for i, a := range order {
 		row := make([]string, len(order))
 		for j, b := range order {
-			w := Unknown
+			w := record.PathUnknown
 			if r := rows[a]; r != nil {
 				w = r[at[b]]
 			}
 			if w == "SOC" { // the name of SYS before 2018
-				w = SYS
+				w = record.PathSYS
 			}
-			if w != Unknown && !labelPattern.MatchString(w) {
+			if w != record.PathUnknown && !labelPattern.MatchString(w) {
 				return record.Topology{},
 					fmt.Errorf("the matrix has %.20q from %s to %s; expected one of X, NV#, PIX, PXB, PHB, NODE, SYS", w, a, b)
 			}
-			if (w == Self) != (i == j) && w != Unknown {
+			if (w == record.PathSelf) != (i == j) && w != record.PathUnknown {
 				return record.Topology{}, fmt.Errorf("the matrix has %s from %s to %s, but X belongs exactly on the diagonal", w, a, b)
 			}
 			row[j] = w
@@ -194,7 +194,7 @@ func fromMatrix(name string, columns []string, rows map[string][]string, nicName
 	}
 	for i := range order {
 		for j := range order {
-			if a, b := t.Paths[i][j], t.Paths[j][i]; a != b && a != Unknown && b != Unknown {
+			if a, b := t.Paths[i][j], t.Paths[j][i]; a != b && a != record.PathUnknown && b != record.PathUnknown {
 				return record.Topology{}, fmt.Errorf("the matrix contradicts itself: %s from %s to %s, %s back", a, order[i], order[j], b)
 			}
 		}

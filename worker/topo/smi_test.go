@@ -49,14 +49,14 @@ func TestParseSMI(t *testing.T) {
 		t.Errorf("a GPU with fewer links: %q, %v", weak.Odd, err)
 	}
 	old, err := ParseSMI("file", strings.NewReader(pasted))
-	if err != nil || old.Paths[0][1] != SYS || old.NICs[0].Name != "mlx5_0" || old.GPUs[1].CPUs != "14-27,42-55" || old.GPUs[1].NUMA != nil {
+	if err != nil || old.Paths[0][1] != record.PathSYS || old.NICs[0].Name != "mlx5_0" || old.GPUs[1].CPUs != "14-27,42-55" || old.GPUs[1].NUMA != nil {
 		t.Errorf("%+v, %v", old, err)
 	}
 	if len(old.Odd) != 1 || !strings.Contains(old.Odd[0], "GPU1 has no NIC on its socket") {
 		t.Errorf("odd %q", old.Odd)
 	}
 	cut, err := ParseSMI("file", strings.NewReader(captured[:strings.Index(captured, "GPU2\tNV12")]))
-	if err != nil || cut.Paths[0][2] != "NV12" || cut.Paths[2][0] != Unknown {
+	if err != nil || cut.Paths[0][2] != "NV12" || cut.Paths[2][0] != record.PathUnknown {
 		t.Errorf("cut in the middle: %+v, %v", cut.Paths, err)
 	}
 }

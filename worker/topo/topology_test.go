@@ -73,19 +73,19 @@ func TestDistance(t *testing.T) {
 		a, b Device
 		want string
 	}{
-		{"one switch", gpu, at(&one, "pci0000:15/0000:15:01.0/0000:16:00.0/0000:17:01.0/0000:19:00.0"), PIX},
-		{"two functions of one card", at(&one, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), at(&one, "pci0000:3a/0000:3a:01.0/0000:3b:00.1"), PIX},
-		{"a switch below the other's switch", gpu, at(&one, "pci0000:15/0000:15:01.0/0000:16:00.0/0000:17:02.0/0000:20:00.0/0000:21:00.0/0000:22:00.0"), PXB},
+		{"one switch", gpu, at(&one, "pci0000:15/0000:15:01.0/0000:16:00.0/0000:17:01.0/0000:19:00.0"), record.PathPIX},
+		{"two functions of one card", at(&one, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), at(&one, "pci0000:3a/0000:3a:01.0/0000:3b:00.1"), record.PathPIX},
+		{"a switch below the other's switch", gpu, at(&one, "pci0000:15/0000:15:01.0/0000:16:00.0/0000:17:02.0/0000:20:00.0/0000:21:00.0/0000:22:00.0"), record.PathPXB},
 		{"two switches below a third", at(&one, "pci0000:00/0000:00:01.0/0000:01:00.0/0000:02:00.0/0000:03:00.0/0000:04:00.0/0000:05:00.0"),
-			at(&one, "pci0000:00/0000:00:01.0/0000:01:00.0/0000:02:01.0/0000:13:00.0/0000:14:00.0/0000:15:00.0"), PXB},
-		{"two root ports of one host bridge", gpu, at(&one, "pci0000:15/0000:15:02.0/0000:30:00.0"), PHB},
-		{"two host bridges of a NUMA node", gpu, at(&one, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), NODE},
-		{"two sockets", gpu, at(&two, "pci0000:97/0000:97:01.0/0000:98:00.0"), SYS},
-		{"no NUMA node is reported", at(nil, "pci0000:15/0000:15:01.0/0000:16:00.0"), at(nil, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), NODE},
-		{"only one NUMA node is reported", gpu, at(nil, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), SYS},
+			at(&one, "pci0000:00/0000:00:01.0/0000:01:00.0/0000:02:01.0/0000:13:00.0/0000:14:00.0/0000:15:00.0"), record.PathPXB},
+		{"two root ports of one host bridge", gpu, at(&one, "pci0000:15/0000:15:02.0/0000:30:00.0"), record.PathPHB},
+		{"two host bridges of a NUMA node", gpu, at(&one, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), record.PathNODE},
+		{"two sockets", gpu, at(&two, "pci0000:97/0000:97:01.0/0000:98:00.0"), record.PathSYS},
+		{"no NUMA node is reported", at(nil, "pci0000:15/0000:15:01.0/0000:16:00.0"), at(nil, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), record.PathNODE},
+		{"only one NUMA node is reported", gpu, at(nil, "pci0000:3a/0000:3a:01.0/0000:3b:00.0"), record.PathSYS},
 		{"virtual machine, a host bridge for each device", at(&one, "LNXSYSTM:00/LNXSYBUS:00/ACPI0004:00/VMBUS:00/47505500/pci0001:00/0001:00:00.0"),
-			at(&one, "LNXSYSTM:00/LNXSYBUS:00/ACPI0004:00/VMBUS:00/47505501/pci0101:00/0101:00:00.0"), NODE},
-		{"nothing is known", Device{Address: "0000:01:00.0"}, gpu, Unknown},
+			at(&one, "LNXSYSTM:00/LNXSYBUS:00/ACPI0004:00/VMBUS:00/47505501/pci0101:00/0101:00:00.0"), record.PathNODE},
+		{"nothing is known", Device{Address: "0000:01:00.0"}, gpu, record.PathUnknown},
 	} {
 		if got, back := Distance(tc.a, tc.b), Distance(tc.b, tc.a); got != tc.want || back != got {
 			t.Errorf("%s: %s, back %s, want %s", tc.what, got, back, tc.want)
@@ -193,7 +193,7 @@ func TestAnomalies(t *testing.T) {
 		if len(tc.want) > 0 && len(top.Odd) > 2 {
 			t.Errorf("%s: more than the fault is reported as an anomaly: %q", tc.name, top.Odd)
 		}
-		if tc.name == "fabric partitioned" && (top.Paths[0][3] != "NV18" || top.Paths[0][4] != SYS) {
+		if tc.name == "fabric partitioned" && (top.Paths[0][3] != "NV18" || top.Paths[0][4] != record.PathSYS) {
 			t.Errorf("%s: %q", tc.name, top.Paths[0])
 		}
 		if tc.name == "two links down" && (top.Paths[3][0] != "NV16" || top.Paths[0][1] != "NV18") {
@@ -397,9 +397,9 @@ func TestMissingBridgeOfALiveNode(t *testing.T) {
 	var top record.Topology
 	for i := range 8 {
 		top.GPUs = append(top.GPUs, record.GPU{Index: i, Name: "NVIDIA A40", NVLinks: slices.Repeat([]record.NVLink{{Up: new(i < 6)}}, 4)})
-		row := slices.Repeat([]string{SYS}, 8)
-		copy(row[i/4*4:], []string{PXB, PXB, PXB, PXB})
-		row[i] = Self
+		row := slices.Repeat([]string{record.PathSYS}, 8)
+		copy(row[i/4*4:], []string{record.PathPXB, record.PathPXB, record.PathPXB, record.PathPXB})
+		row[i] = record.PathSelf
 		if i < 6 {
 			row[i^1] = "NV4"
 		}

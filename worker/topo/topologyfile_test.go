@@ -23,7 +23,7 @@ func TestVirtualMachine(t *testing.T) {
 			PCI: a, NVLinks: []record.NVLink{{Up: &up, Version: 4, RemotePCI: "ffffffff:ff:1f.7"}}})
 	}
 	m.MapFS["opt/topo.xml"] = &fstest.MapFile{Data: []byte(text + "</cpu></system>")}
-	for _, c := range []struct{ file, near, far string }{{"", NODE, NODE}, {"/opt/topo.xml", PIX, PHB}, {"/opt/none.xml", NODE, NODE}} {
+	for _, c := range []struct{ file, near, far string }{{"", record.PathNODE, record.PathNODE}, {"/opt/topo.xml", record.PathPIX, record.PathPHB}, {"/opt/none.xml", record.PathNODE, record.PathNODE}} {
 		top := Read("", ReadTree(m, c.file), gpus, "")
 		if top.Paths[0][1] != "NV1" || top.Paths[0][2] != c.near || top.Paths[0][3] != c.far {
 			t.Errorf("%s: %v, want NV1 to the other GPU, %s and %s to the adapters", c.file, top.Paths[0], c.near, c.far)
@@ -44,7 +44,7 @@ func TestPlacesOfAFile(t *testing.T) {
 		<cpu numaid="1"><pci busid="%s"/></cpu></system>`, gpu, nic, deep, listed, far))
 	tree := ReadTree(m, "/topo.xml")
 	for _, c := range []struct{ a, b, want string }{
-		{gpu, nic, PIX}, {gpu, second, PIX}, {gpu, deep, PXB}, {gpu, listed, PHB}, {gpu, far, SYS}, {listed, unlisted, PIX},
+		{gpu, nic, record.PathPIX}, {gpu, second, record.PathPIX}, {gpu, deep, record.PathPXB}, {gpu, listed, record.PathPHB}, {gpu, far, record.PathSYS}, {listed, unlisted, record.PathPIX},
 	} {
 		if got := Distance(tree.Place(c.a), tree.Place(c.b)); got != c.want {
 			t.Errorf("%s to %s: %s, expected %s", c.a, c.b, got, c.want)

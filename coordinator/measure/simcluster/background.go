@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"busbw/coordinator/launch"
 	"busbw/reports/findingid"
 	"busbw/reports/record"
 )
@@ -105,7 +104,7 @@ func DrawLevels(seed uint64, nodes int) Levels {
 
 // levelOf returns the fraction of LineRate that a healthy group of ranks reaches in the current case.
 func (s *session) levelOf(group []int) float64 {
-	l, isNCCLPair := s.cluster.Levels, s.current.NCCL != nil && s.current.Scope == launch.PairScope
+	l, isNCCLPair := s.cluster.Levels, s.current.NCCL != nil && s.current.Scope == record.PairScope
 	if l.Loss == 0 || !isNCCLPair || s.portOf(group[0]).Node/l.NodesPerSwitch == s.portOf(group[1]).Node/l.NodesPerSwitch {
 		return 1
 	}

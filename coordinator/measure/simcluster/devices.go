@@ -91,7 +91,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 	add := func(t launch.DeviceTest, bytes int, gbps float64) {
 		seconds := float64(bytes) / gbps / 1e9
 		t.Bytes, t.Warmup, t.Seconds = int64(bytes), 1, []float64{seconds, seconds}
-		if t.Test == launch.NICLoopback && slices.Contains(c.BusyInLoopback, node) {
+		if t.Test == record.NICLoopback && slices.Contains(c.BusyInLoopback, node) {
 			t.Seconds, t.Busy = nil, true
 		}
 		tests = append(tests, t)
@@ -104,7 +104,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 		if c.Loopback != nil {
 			rate = c.Loopback(node, rail)
 		}
-		t := launch.DeviceTest{Test: launch.NICLoopback, Device: portName(rail), Kind: "MT4129", Memory: record.MemoryHost}
+		t := launch.DeviceTest{Test: record.NICLoopback, Device: portName(rail), Kind: "MT4129", Memory: record.MemoryHost}
 		t.Devices = []record.Device{NIC(rail)}
 		if c.site != nil { // the profile's limit for loopback needs it
 			t.LineGBps = new(50.0)
@@ -117,7 +117,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 	}
 	for to := range gpus {
 		t := launch.DeviceTest{Device: gpuLabel(to), Kind: gpuName, Memory: "cuda", Devices: []record.Device{GPU(to)}}
-		for _, t.Test = range []string{launch.HostToDevice, launch.DeviceToHost} {
+		for _, t.Test = range []string{record.HostToDevice, record.DeviceToHost} {
 			add(t, b.CopyBytes, HostCopyRate*c.share(GPUSlot, node, to)*c.history.copyFraction(node, to))
 		}
 		for from := range gpus {
@@ -133,7 +133,7 @@ func (s *session) testDevices(i int, b launch.DevicesBody) (launch.DevicesReply,
 
 func peerCopy(from, to int) launch.DeviceTest {
 	return launch.DeviceTest{
-		Test: launch.GPUToGPU, Device: fmt.Sprintf("%s to GPU %d", gpuLabel(from), to), Kind: fmt.Sprintf("%s %d to %d", gpuName, from, to),
+		Test: record.GPUToGPU, Device: fmt.Sprintf("%s to GPU %d", gpuLabel(from), to), Kind: fmt.Sprintf("%s %d to %d", gpuName, from, to),
 		Memory: "cuda", Devices: []record.Device{GPU(from), GPU(to)},
 		Pair: &launch.GPUPair{Source: gpuLabel(from), Destination: gpuLabel(to), NVLinkClass: "18"},
 	}

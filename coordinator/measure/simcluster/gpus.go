@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/record"
 )
 
 // NCCLRate is the bus bandwidth of a healthy group of whole nodes on NCCL, in GB/s: that of eight ports.
@@ -109,7 +110,7 @@ func (s *session) openNCCL(i int, b launch.NCCLBody) (launch.NCCLReply, time.Dur
 // inGPUs reports whether a group of the current case consists of whole nodes with buffers in GPU memory, or is a pair whose
 // speed does not depend on its ports.
 func (s *session) inGPUs(group []int) bool {
-	return s.current.Islands != nil && (s.current.Scope != launch.PairScope || s.isOffPorts(group))
+	return s.current.Islands != nil && (s.current.Scope != record.PairScope || s.isOffPorts(group))
 }
 
 // gpuTime returns the seconds of a collective in such a group. It uses all ports of each node.

@@ -130,7 +130,7 @@ func (s *session) ncclLog(i int) map[string]string {
 	}
 	c := Communicator{Ranks: len(nodes) * s.cluster.Ranks, Domains: s.domainsOf(nodes), MNNVL: s.hasClique(nodes),
 		Network: s.cluster.GPUs.networkOf(s.nodes[i]), Multicast: s.isMulticast(), PeerChannels: s.hasPeerChannels}
-	if s.current.Scope == launch.PairScope {
+	if s.current.Scope == record.PairScope {
 		c.Ranks = len(nodes)
 	}
 	return c.Log()
@@ -138,7 +138,7 @@ func (s *session) ncclLog(i int) map[string]string {
 
 // isMulticast reports whether the current case runs on NVLS or NVLSTree.
 func (s *session) isMulticast() bool {
-	return strings.HasPrefix(s.cluster.GPUs.Algorithm, "NVLS") && s.current.Op == "all_reduce" && s.current.Scope != launch.PairScope
+	return strings.HasPrefix(s.cluster.GPUs.Algorithm, "NVLS") && s.current.Op == "all_reduce" && s.current.Scope != record.PairScope
 }
 
 // noteGroups records the nodes of the groups of a case on NCCL.

@@ -41,7 +41,7 @@ func headerIn(names ...string) func(string) bool {
 }
 
 // parseHeaded parses a table with a header. known is false if the header names no bandwidth and is really a title.
-func (p *parser) parseHeaded(t *textio.Table) (known bool, err error) {
+func (p *textParser) parseHeaded(t *textio.Table) (known bool, err error) {
 	c := columns{
 		a: t.Column(headerIn("a", "src", "source", "from", "sender", "client", "nodea", "node1", "hosta",
 			"host1", "node", "host", "srcnode", "srchost", "sourcenode", "sourcehost", "hostname1", "left")),
@@ -170,7 +170,7 @@ func guessNodeColumns(t *textio.Table, c columns) (a, b int) {
 
 // parseRows parses the rows of a table with known columns. It keeps the largest size, and makes a table of each
 // test.
-func (p *parser) parseRows(t *textio.Table, c columns) error {
+func (p *textParser) parseRows(t *textio.Table, c columns) error {
 	p.seen += len(t.Rows)
 	ends, err := p.rowEnds(t, c)
 	if err != nil {
@@ -271,7 +271,7 @@ func parseSize(t *textio.Table, text string) (float64, bool) {
 
 // rejectLatencies reports whether a table without a bandwidth column has latencies, and if so records why it is
 // unusable.
-func (p *parser) rejectLatencies(t *textio.Table) bool {
+func (p *textParser) rejectLatencies(t *textio.Table) bool {
 	i := t.Column(timeColumn.MatchString)
 	if i < 0 || len(t.Rows) == 0 || slices.ContainsFunc(t.Rows[0].Cells, func(c string) bool {
 		return strings.HasSuffix(c, "/s") || strings.HasSuffix(c, "ps")
@@ -285,7 +285,7 @@ func (p *parser) rejectLatencies(t *textio.Table) bool {
 
 // reverseColumn returns the column with the opposite direction of a bandwidth, such as rx_gbps for tx_gbps, or -1.
 // A column that stays below a tenth of the other is ignored: it counts the acknowledgements of a one-way test.
-func (p *parser) reverseColumn(t *textio.Table, value int) int {
+func (p *textParser) reverseColumn(t *textio.Table, value int) int {
 	name := normalizeHeader(t.Columns[value])
 	other := strings.NewReplacer("tx", "rx", "rx", "tx", "forward", "reverse", "reverse", "forward", "fwd",
 		"rev", "rev", "fwd", "send", "recv", "recv", "send").Replace(name)
@@ -302,7 +302,7 @@ func (p *parser) reverseColumn(t *textio.Table, value int) int {
 }
 
 // rowBandwidth returns the GB/s of a row, or 0 if its test failed.
-func (p *parser) rowBandwidth(row textio.Row, c columns) (float64, bool) {
+func (p *textParser) rowBandwidth(row textio.Row, c columns) (float64, bool) {
 	v, ok := p.cellBandwidth(row.Cells[c.value], cell(row, c.unit))
 	if c.reverse >= 0 {
 		if back, has := p.cellBandwidth(row.Cells[c.reverse], cell(row, c.unit)); has && (!ok || back < v) {
@@ -316,7 +316,7 @@ func (p *parser) rowBandwidth(row textio.Row, c columns) (float64, bool) {
 }
 
 // cellBandwidth returns the GB/s in a cell, or 0 for a failure. unit is the cell of the unit column, if any.
-func (p *parser) cellBandwidth(text, unit string) (float64, bool) {
+func (p *textParser) cellBandwidth(text, unit string) (float64, bool) {
 	text, _, _ = strings.Cut(text, "#")
 	bare := strings.TrimSpace(text)
 	if v, ok := p.form.Number(bare); ok && unit != "" {
@@ -349,7 +349,7 @@ func deviceColumn(t *textio.Table, ends ...string) int {
 
 // rowEnds returns the two nodes of each row. If both ends always use the same device, that is the rail. Otherwise
 // there are no rails, and each port is treated as a node.
-func (p *parser) rowEnds(t *textio.Table, c columns) ([]entry, error) {
+func (p *textParser) rowEnds(t *textio.Table, c columns) ([]entry, error) {
 	a := deviceColumn(t, "a", "src", "source", "from", "sender", "client", "local")
 	b := deviceColumn(t, "b", "dst", "dest", "destination", "to", "target", "receiver", "server", "remote", "peer")
 	devices := a >= 0 && b >= 0 && c.rail < 0
@@ -385,7 +385,7 @@ func rowTest(t *textio.Table, c columns, row textio.Row, v entry) [4]string {
 }
 
 // wrongRows returns the tests that report wrong elements at any size.
-func (p *parser) wrongRows(t *textio.Table, c columns, ends []entry, old map[int]bool) map[[4]string]bool {
+func (p *textParser) wrongRows(t *textio.Table, c columns, ends []entry, old map[int]bool) map[[4]string]bool {
 	if c.wrong < 0 {
 		return nil
 	}

@@ -177,7 +177,7 @@ func holdsDates(t *textio.Table, column int) bool {
 }
 
 // outdatedRows returns the rows whose test was repeated on a later day. All columns of dates that tell must agree.
-func (p *parser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map[int]bool, failed error) {
+func (p *textParser) outdatedRows(t *textio.Table, c columns, ends []entry) (old map[int]bool, failed error) {
 	first := ""
 	for _, column := range dateColumns(t) {
 		var values []datedValue
@@ -218,7 +218,7 @@ func isDateHeading(row textio.Row) bool {
 	return date != ""
 }
 
-func (p *parser) noteOutdated(rows int) {
+func (p *textParser) noteOutdated(rows int) {
 	p.notes = append(p.notes, fmt.Sprintf("skipped %d rows from earlier days: only the latest day of each pair is used", rows))
 }
 
@@ -261,7 +261,7 @@ type dateMark struct {
 
 // markDate marks what follows with the date in line n, which is outside of tables with a header, or in the comments above it.
 // It reports whether line n has a date.
-func (p *parser) markDate(n int) (found bool) {
+func (p *textParser) markDate(n int) (found bool) {
 	if p.gpus || n < 1 {
 		return false
 	}
@@ -289,7 +289,7 @@ func (t *draft) addDate(line int, date string) {
 }
 
 // dropOutdated removes the samples that were repeated under a later date mark.
-func (p *parser) dropOutdated(t *draft) error {
+func (p *textParser) dropOutdated(t *draft) error {
 	if len(t.dates) < 2 {
 		return nil
 	}

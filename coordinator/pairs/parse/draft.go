@@ -82,7 +82,7 @@ func (t *draft) addByIndex(a, b int, v entry) error {
 
 // inferDirection decides whether the values are unidirectional. They are if lines have arrows, or if nearly all
 // pairs appear in both orders with different values. Equal values in both orders count once.
-func (p *parser) inferDirection(t *draft) {
+func (p *textParser) inferDirection(t *draft) {
 	order := t.SortedIndexes(pairs.Both)
 	twice, differ := 0, 0
 	var copies []int32
@@ -129,7 +129,7 @@ func (p *parser) inferDirection(t *draft) {
 func inBothOrders(values, all int) bool { return values >= all*9/10 }
 
 // addFailed adds a pair whose test gave no result.
-func (p *parser) addFailed(t *draft, v entry) error {
+func (p *textParser) addFailed(t *draft, v entry) error {
 	v.gbps = pairs.FailedGBps
 	p.failed++
 	return t.add(v)
@@ -137,7 +137,7 @@ func (p *parser) addFailed(t *draft, v entry) error {
 
 // zeroFailedRows discards the values of rows that report a failure. A clearly slow value stays, because it is the
 // reason for the failure and more informative.
-func (p *parser) zeroFailedRows(t *draft) {
+func (p *textParser) zeroFailedRows(t *draft) {
 	if len(t.failed) == 0 {
 		return
 	}
@@ -213,7 +213,7 @@ func (t *draft) findUnmeasured() {
 
 // numberRails sets the rail of each device to the number that ends its name. If those are not distinct, it numbers
 // the devices alphabetically. It returns false if there are too many.
-func (p *parser) numberRails(rails map[string]int) bool {
+func (p *textParser) numberRails(rails map[string]int) bool {
 	if len(rails) > pairs.MaxRails {
 		return false
 	}
@@ -234,7 +234,7 @@ func (p *parser) numberRails(rails map[string]int) bool {
 }
 
 // foldDevices splits names such as gpu01:mlx5_0 into node and rail, if every pair has the same device at both ends.
-func (p *parser) foldDevices(t *draft) {
+func (p *textParser) foldDevices(t *draft) {
 	folded := &draft{Table: &pairs.Table{}, index: map[string]int{}}
 	var nodes []int
 	var devices []string

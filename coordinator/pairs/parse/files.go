@@ -11,6 +11,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/imports"
+	"busbw/reports/imports/parser"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/sliceutil"
@@ -139,7 +140,7 @@ func (g *Collector) Input(name string) (*Input, error) {
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(g.records) > 0 { // beside its pair tests, busbw's other results form no table
-		g.results = slices.DeleteFunc(g.results, func(r record.Result) bool { return !r.IsImported() || r.Scope == pairs.Scope })
+		g.results = slices.DeleteFunc(g.results, func(r record.Result) bool { return !r.IsImported() || r.Scope == record.PairScope })
 	}
 	if len(g.results) > 0 { // a log without results belongs to a failed run
 		unknown = slices.DeleteFunc(unknown, func(name string) bool {
@@ -233,7 +234,7 @@ var (
 // another.
 type perfLogs struct {
 	results []record.Result
-	calls   []imports.PerfCall
+	calls   []parser.PerfCall
 	held    store.MemoryBudget
 	beside  Runs // tables in the same texts; used if the logs yield no pair
 }
@@ -281,7 +282,7 @@ func (g *Collector) addPerftestTables(unknown []string) ([]string, error) {
 	}
 	if len(g.results) == 0 {
 		for _, name := range unknown {
-			p.calls = append(p.calls, imports.PerfCall{File: name, Run: name})
+			p.calls = append(p.calls, parser.PerfCall{File: name, Run: name})
 			p.results = append(p.results, record.Result{Run: name, Error: cmp.Or(g.failures[name], "no result in its log")})
 		}
 		unknown = nil
@@ -308,12 +309,12 @@ func (g *Collector) readMixed(name string, in io.Reader) error {
 }
 
 // truncatedRuns returns the tests of a log that end before their summary.
-func truncatedRuns(worlds []imports.Run) (cuts []TruncatedRun) {
+func truncatedRuns(worlds []parser.TestRun) (cuts []TruncatedRun) {
 	for _, w := range worlds {
 		switch {
-		case w.State == imports.NoSummary || w.State == imports.Unreadable:
+		case w.State == parser.NoSummary || w.State == parser.Unreadable:
 			cuts = append(cuts, TruncatedRun{Run: w.Run, Why: w.EndedBy})
-		case w.Rows > 0 && (w.State == imports.Hang || w.State == imports.Failed):
+		case w.Rows > 0 && (w.State == parser.Hang || w.State == parser.Failed):
 			cuts = append(cuts, TruncatedRun{Run: w.Run, Why: w.Cause})
 		}
 	}

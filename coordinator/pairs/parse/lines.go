@@ -31,7 +31,7 @@ var (
 
 // parseLine parses a line outside of tables with a header: two nodes and a value, the rail of the following lines,
 // or a title.
-func (p *parser) parseLine(n int, text string) error {
+func (p *textParser) parseLine(n int, text string) error {
 	p.seen++
 	if m := railLine.FindStringSubmatch(text); m != nil {
 		rail, _ := strconv.Atoi(m[1]) // at most three digits
@@ -80,10 +80,10 @@ func isTotalOrXML(from, to string) bool {
 }
 
 // expectsNodes reports whether the current section has bandwidths between nodes.
-func (p *parser) expectsNodes() bool { return !p.gpus && !p.inLatencies }
+func (p *textParser) expectsNodes() bool { return !p.gpus && !p.inLatencies }
 
 // splitLine returns a line without its date and remark, the remark, and the words of the former.
-func (p *parser) splitLine(n int, text string) (body, remark string, f []string) {
+func (p *textParser) splitLine(n int, text string) (body, remark string, f []string) {
 	body, remark, _ = strings.Cut(text, "#")
 	if p.markDate(n) {
 		_, body = textio.CutDate(body)
@@ -93,7 +93,7 @@ func (p *parser) splitLine(n int, text string) (body, remark string, f []string)
 }
 
 // passOver handles a line that is not a pair. It may be a title, and is reported if one of its words f is a bandwidth.
-func (p *parser) passOver(n int, text string, f []string) {
+func (p *textParser) passOver(n int, text string, f []string) {
 	if from, to, _ := splitEnds(f); p.expectsNodes() && p.table("").looksLikeNodes(from, to) {
 		p.table("").drop(from, to)
 	}
@@ -108,7 +108,7 @@ func (p *parser) passOver(n int, text string, f []string) {
 }
 
 // checkSeparator refuses a line of two nodes that is no pair, if a dash or an arrow between them was not UTF-8.
-func (p *parser) checkSeparator(n int, body string) error {
+func (p *textParser) checkSeparator(n int, body string) error {
 	if !p.expectsNodes() || !textio.IsDamaged(body) {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (p *parser) checkSeparator(n int, body string) error {
 }
 
 // addLine adds the pair of a line, unless it is a summary or has no bandwidth. rest are the words after the nodes.
-func (p *parser) addLine(n int, text, body string, e entry, rest []string) error {
+func (p *textParser) addLine(n int, text, body string, e entry, rest []string) error {
 	from, to := e.from, e.to
 	if p.isSummaryLine(body, from, to) {
 		p.skipLine(n, text, "a summary, not a pair")
@@ -165,7 +165,7 @@ func splitEnds(f []string) (a, b string, rest []string) {
 }
 
 // takeTitle records text as the title of what follows, and adopts its unit.
-func (p *parser) takeTitle(text string) {
+func (p *textParser) takeTitle(text string) {
 	text = strings.Trim(text, "#= \t")
 	if text == "" || p.titlePending && !matrixWord.MatchString(text) {
 		return
@@ -215,7 +215,7 @@ func endsWithFailure(words []string) bool {
 
 // lineBandwidth returns the GB/s of a line. rest are the words after the two nodes; scripts often print a whole
 // benchmark row there.
-func (p *parser) lineBandwidth(words, rest []string) (float64, bool) {
+func (p *textParser) lineBandwidth(words, rest []string) (float64, bool) {
 	if v, _, ok := parseNCCLRow(rest); ok {
 		p.hasUnit = true
 		return v, true

@@ -26,7 +26,7 @@ func (t *draft) loseErrorCell(a, b, cell string) {
 }
 
 // keepValues keeps the words after the nodes of a line, if they are several numbers. used is the one that counts.
-func (p *parser) keepValues(t *draft, a, b string, used float64, words []string) {
+func (p *textParser) keepValues(t *draft, a, b string, used float64, words []string) {
 	_, _, isNCCL := parseNCCLRow(words)
 	_, isPerftest := parsePerftestRow(words)
 	if len(words) < 2 || isNCCL || isPerftest {

@@ -24,7 +24,7 @@ const notAvailable = "#N/A"
 
 // parseMatrix parses an N×N table whose rows send to its columns. Cells without a number were not measured. Each
 // GPU matrix becomes a table of its own.
-func (p *parser) parseMatrix(t *textio.Table) error {
+func (p *textParser) parseMatrix(t *textio.Table) error {
 	if f, ok := unitOf("x " + t.Columns[0]); ok { // the corner cell
 		p.unit, p.hasUnit = f, true
 	}
@@ -62,7 +62,7 @@ func (p *parser) parseMatrix(t *textio.Table) error {
 }
 
 // addCells adds the cells of a matrix to d. With back, its columns send to its rows.
-func (p *parser) addCells(d *draft, t *textio.Table, back bool) error {
+func (p *textParser) addCells(d *draft, t *textio.Table, back bool) error {
 	name := func(s string) string {
 		if p.gpus {
 			return gpuName(s)
@@ -119,7 +119,7 @@ func (p *parser) addCells(d *draft, t *textio.Table, back bool) error {
 }
 
 // stagedBefore returns the matrix with P2P disabled that p2pBandwidthLatencyTest printed before d, or nil.
-func (p *parser) stagedBefore(d *draft) *pairs.Table {
+func (p *textParser) stagedBefore(d *draft) *pairs.Table {
 	direction, _, enabled := strings.Cut(d.Title, "P2P=Enabled")
 	if !enabled || len(p.tables) < 2 {
 		return nil
@@ -148,7 +148,7 @@ func gpuName(s string) string {
 }
 
 // parseConnectivity adds a note for each GPU that lacks peer access to others.
-func (p *parser) parseConnectivity(t *textio.Table) error {
+func (p *textParser) parseConnectivity(t *textio.Table) error {
 	for _, row := range t.Rows {
 		var none []string
 		for i := 1; i < len(row.Cells); i++ {
@@ -166,7 +166,7 @@ func (p *parser) parseConnectivity(t *textio.Table) error {
 
 // trackPlatform updates p.platform up to the given line. In a text of several machines, the model named last
 // applies.
-func (p *parser) trackPlatform(line int) {
+func (p *textParser) trackPlatform(line int) {
 	for ; p.modelAt < min(line, len(p.lines)); p.modelAt++ {
 		text := p.lines[p.modelAt]
 		model := hardware.GPUIn(text).Model
@@ -197,7 +197,7 @@ func gpuTestOf(title string) pairs.GPUTest {
 
 // zerosAreUnmeasured reports whether the zeros of an N×N table mean "not measured": they fill one triangle, or
 // most pairs.
-func (p *parser) zerosAreUnmeasured(t *textio.Table) bool {
+func (p *textParser) zerosAreUnmeasured(t *textio.Table) bool {
 	zeros := 0
 	for _, row := range t.Rows {
 		for j, c := range row.Cells[1:len(t.Columns)] {
@@ -247,7 +247,7 @@ func (p *parser) zerosAreUnmeasured(t *textio.Table) bool {
 
 // corruptTable returns a table without samples if nvbandwidth found wrong data, and nil otherwise. nvbandwidth
 // stops there without naming a GPU, and the matrices before it must not pass.
-func (p *parser) corruptTable() *pairs.Table {
+func (p *textParser) corruptTable() *pairs.Table {
 	at := slices.IndexFunc(p.lines, func(l string) bool { return strings.Contains(l, "Invalid value when checking the pattern") })
 	if at < 0 {
 		return nil

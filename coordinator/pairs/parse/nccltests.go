@@ -239,7 +239,7 @@ var runNumber = lazyregexp.New(`#\d+$`)
 func endsOf(r *record.Result) (name string, ends [2]string, ok bool) {
 	name = runNumber.ReplaceAllString(r.Run, "")
 	switch {
-	case r.Scope == pairs.Scope || r.Groups > 1:
+	case r.Scope == record.PairScope || r.Groups > 1:
 		return name, ends, false
 	case len(r.Hosts) == 2:
 		ends = [2]string{r.Hosts[0], r.Hosts[1]}

@@ -12,7 +12,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/rdma/naming"
-	"busbw/reports/imports"
+	"busbw/reports/imports/parser"
 	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/stats"
@@ -58,7 +58,7 @@ func perfRuns(results []record.Result) map[string]perfRun {
 }
 
 // FromPerftest builds a table for each kind of bandwidth test in perftest logs.
-func FromPerftest(results []record.Result, calls []imports.PerfCall) (out Runs, err error) {
+func FromPerftest(results []record.Result, calls []parser.PerfCall) (out Runs, err error) {
 	runs, tests := perfRuns(results), map[string][]perfPair{}
 	var without []perfPair // runs without a result
 	var left []string
@@ -179,7 +179,7 @@ func (o *Runs) addPerftestTable(test string, list []perfPair, runs map[string]pe
 	for i := range d.Bandwidth {
 		d.Bandwidth[i].Direction = direction
 	}
-	r := &parser{}
+	r := &textParser{}
 	r.foldDevices(d)
 	d.findUnmeasured()
 	o.Tables, o.Notes = append(o.Tables, d.Table), slices.Concat(o.Notes, r.notes, d.hiddenValues())
@@ -278,7 +278,7 @@ func (o addressOwners) learn(address, host string) {
 }
 
 // hostOf returns the host on which a call ran. The log may be named after it.
-func hostOf(c *imports.PerfCall) string {
+func hostOf(c *parser.PerfCall) string {
 	if c.Host == "" && c.Peer != "" && pairInPath(c.File).nodes[0] == "" {
 		for _, w := range strings.FieldsFunc(path.Base(c.File), func(r rune) bool { return r == '_' || r == '.' }) {
 			if peer := shortName(c.Peer); w != peer && textio.NamePattern(w) == textio.NamePattern(peer) {
@@ -290,9 +290,9 @@ func hostOf(c *imports.PerfCall) string {
 }
 
 // perfPairs finds the nodes of each test. The client and server of one test yield one pair.
-func perfPairs(calls []imports.PerfCall) (out []perfPair) {
+func perfPairs(calls []parser.PerfCall) (out []perfPair) {
 	calls = slices.Clone(calls)
-	hosts, ends := addressOwners{}, map[[2]string]imports.PerfCall{}
+	hosts, ends := addressOwners{}, map[[2]string]parser.PerfCall{}
 	for i := range calls {
 		c := &calls[i]
 		c.Host, c.Peer = hostOf(c), shortName(c.Peer)
@@ -326,7 +326,7 @@ func perfPairs(calls []imports.PerfCall) (out []perfPair) {
 }
 
 // pairOfCall returns the pair of a call. It prefers the call's own names, then those of label, then addresses.
-func pairOfCall(c *imports.PerfCall, label perfPair, otherDevice string) perfPair {
+func pairOfCall(c *parser.PerfCall, label perfPair, otherDevice string) perfPair {
 	p := perfPair{nodes: [2]string{c.Host, c.Peer}, devices: [2]string{c.Device, otherDevice}}
 	if c.Server {
 		p.swap()

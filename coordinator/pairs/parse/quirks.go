@@ -31,7 +31,7 @@ const maxPlausibleGBps = 2000
 
 // rescaleIfMegabytes reads values without a unit as MB/s if they are too large for GB/s. Example: the matrices of
 // mpiGraph.
-func (p *parser) rescaleIfMegabytes(t *draft, text []byte) {
+func (p *textParser) rescaleIfMegabytes(t *draft, text []byte) {
 	if t.MedianGBps() <= maxPlausibleGBps || unitWord.Match(text) {
 		return
 	}

@@ -22,7 +22,7 @@ var (
 func hasDigit(s string) bool { return strings.ContainsAny(s, "0123456789") }
 
 // isSummaryLine reports whether a line that begins with the words a and b is about all pairs, such as "Bad pairs: 2".
-func (p *parser) isSummaryLine(text, a, b string) bool {
+func (p *textParser) isSummaryLine(text, a, b string) bool {
 	t, labeled := p.table(""), strings.ContainsAny(text, ":=")
 	newWords := p.numbered && !hasDigit(a+b) && !t.knows(a) && !t.knows(b)
 	switch {
@@ -44,7 +44,7 @@ func hasNumberedPair(lines []string) bool {
 }
 
 // dropTotals removes the rows of a table that hold totals or no more than a heading.
-func (p *parser) dropTotals(t *textio.Table, c columns) {
+func (p *textParser) dropTotals(t *textio.Table, c columns) {
 	t.Rows = slices.DeleteFunc(t.Rows, func(row textio.Row) bool {
 		if c.a >= 0 && c.b >= 0 && isDateHeading(row) {
 			return false

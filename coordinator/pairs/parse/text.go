@@ -69,7 +69,7 @@ func Read(in io.Reader) (found []*pairs.Table, notes []string, err error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("pair table: %w", err)
 	}
-	r := &parser{lines: strings.Split(string(text), "\n"), unit: 1}
+	r := &textParser{lines: strings.Split(string(text), "\n"), unit: 1}
 	r.numbered, tables = hasNumberedPair(r.lines), joinDated(tables)
 	r.rawLines = r.lines
 	if !isJSON && len(raw) != len(text) && bytes.Count(raw, []byte("\n")) == len(r.lines)-1 {
@@ -148,7 +148,7 @@ func checkStored(own []*pairs.Table, source *textio.Text, text []byte) error {
 }
 
 // parseBlocks parses the tables of a text. It refuses a damaged name before any step can merge or drop its node.
-func (p *parser) parseBlocks(tables []textio.Table, text []byte) error {
+func (p *textParser) parseBlocks(tables []textio.Table, text []byte) error {
 	for i := range tables {
 		if err := p.parseBlock(&tables[i]); err != nil {
 			return err
@@ -176,7 +176,7 @@ func (p *parser) parseBlocks(tables []textio.Table, text []byte) error {
 const maxProseLines = 200
 
 // isProse reports whether so few lines were pairs that they are probably chance matches in ordinary text.
-func (p *parser) isProse(tables []*pairs.Table) bool {
+func (p *textParser) isProse(tables []*pairs.Table) bool {
 	if hasNumberedNodes(tables) {
 		return !p.hasHeader && p.seen > maxProseLines && p.taken < p.seen/20
 	}
@@ -195,8 +195,8 @@ func hasNumberedNodes(tables []*pairs.Table) bool {
 	return 2*with > all
 }
 
-// parser holds the state for parsing one text.
-type parser struct {
+// textParser holds the state for parsing one text.
+type textParser struct {
 	lines        []string
 	rawLines     []string // with their prefixes, which may have dates
 	form         textio.Form
@@ -225,7 +225,7 @@ type parser struct {
 }
 
 // table returns the table with the given title, adding it if necessary.
-func (p *parser) table(title string) *draft {
+func (p *textParser) table(title string) *draft {
 	for i := len(p.tables) - 1; i >= 0; i-- {
 		if p.tables[i].Title == title {
 			return p.tables[i]
@@ -237,7 +237,7 @@ func (p *parser) table(title string) *draft {
 }
 
 // markUnitless marks the tables that have a value before the text states any unit. The programs that test GPUs print GB/s.
-func (p *parser) markUnitless() {
+func (p *textParser) markUnitless() {
 	if p.hasUnit || p.gpus {
 		return
 	}
@@ -247,7 +247,7 @@ func (p *parser) markUnitless() {
 }
 
 // parseBlock parses the lines above a table, and then the table.
-func (p *parser) parseBlock(t *textio.Table) error {
+func (p *textParser) parseBlock(t *textio.Table) error {
 	p.form = t.Form
 	for _, l := range t.Above {
 		if err := p.parseLine(l.Line, l.Cells[0]); err != nil {
@@ -300,7 +300,7 @@ func unnamedCells(t *textio.Table, row textio.Row, quoted bool) string {
 	return strings.Join(cells, string(t.Sep))
 }
 
-func (p *parser) skipLine(line int, text, why string) {
+func (p *textParser) skipLine(line int, text, why string) {
 	p.skipped.Add("", fmt.Sprintf("skipped line %d (%s): %.80q", line, why, text))
 }
 

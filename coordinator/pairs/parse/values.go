@@ -11,15 +11,15 @@ import (
 // Every value is parsed by textio.Form.Number, after its unit has been cut off.
 
 // parseGBps parses a cell that holds a number with an optional unit, and returns GB/s.
-func (p *parser) parseGBps(cell string) (float64, bool) { return p.parseRate(p.form, cell, p.unit) }
+func (p *textParser) parseGBps(cell string) (float64, bool) { return p.parseRate(p.form, cell, p.unit) }
 
 // wordGBps is parseGBps for an element of words.
-func (p *parser) wordGBps(word string) (float64, bool) {
+func (p *textParser) wordGBps(word string) (float64, bool) {
 	return p.parseRate(textio.Form{}, word, p.unit)
 }
 
 // parseRate returns the GB/s of a value. factor converts a value without a unit.
-func (p *parser) parseRate(form textio.Form, value string, factor float64) (gbps float64, ok bool) {
+func (p *textParser) parseRate(form textio.Form, value string, factor float64) (gbps float64, ok bool) {
 	number, unit := textio.CutRate(value)
 	v, ok := form.Number(number)
 	if ok && unit != "" {
@@ -30,7 +30,7 @@ func (p *parser) parseRate(form textio.Form, value string, factor float64) (gbps
 }
 
 // words splits a line into words. A number stays one word, and gets a decimal point and no digit grouping.
-func (p *parser) words(line string) (words []string) {
+func (p *textParser) words(line string) (words []string) {
 	isGap := func(c rune) bool { return strings.ContainsRune(" \t;|=:()[]", c) }
 	for _, cell := range p.form.Cells(line) {
 		if p.form.IsValue(cell) {
@@ -52,7 +52,7 @@ func (p *parser) words(line string) (words []string) {
 
 // pickBandwidth finds the bandwidth among the words after two nodes: the first number with a unit, else the first
 // with decimals, else the first. at is its index, or -1.
-func (p *parser) pickBandwidth(words []string) (gbps float64, at int) {
+func (p *textParser) pickBandwidth(words []string) (gbps float64, at int) {
 	at, rank := -1, 0
 	for i, w := range words {
 		if !numberWithUnit.MatchString(w) {
@@ -72,7 +72,7 @@ func (p *parser) pickBandwidth(words []string) (gbps float64, at int) {
 }
 
 // unitAt returns the factor that converts word i to GB/s, and whether that word or the next states a unit.
-func (p *parser) unitAt(words []string, i int) (factor float64, stated bool) {
+func (p *textParser) unitAt(words []string, i int) (factor float64, stated bool) {
 	_, unit := textio.CutRate(words[i])
 	if unit == "" && i+1 < len(words) && !numberWithUnit.MatchString(words[i+1]) {
 		unit = words[i+1]
@@ -86,7 +86,7 @@ func (p *parser) unitAt(words []string, i int) (factor float64, stated bool) {
 
 // ambiguousNumber returns the text of a line that is either one bandwidth or two numbers, such as 45,6 in
 // "a,b,45,6", or "". rest are the words after the nodes, and gbps is what was read from them.
-func (p *parser) ambiguousNumber(line string, rest []string, gbps float64) string {
+func (p *textParser) ambiguousNumber(line string, rest []string, gbps float64) string {
 	const maxGroupedFactor = 0.01 // only MB/s and smaller units reach thousands, so 1 390 Gb/s is a rail and a value
 	picked, at := p.pickBandwidth(rest)
 	if at < 0 || picked != gbps {

@@ -39,7 +39,7 @@ func takeDateHeader(t *textio.Table) {
 }
 
 // bandwidthColumns returns c.value, and the later columns that are as likely to be measured bandwidths.
-func (p *parser) bandwidthColumns(t *textio.Table, c columns) []int {
+func (p *textParser) bandwidthColumns(t *textio.Table, c columns) []int {
 	found, rank := []int{c.value}, bandwidthRank(t.Columns[c.value])
 	for i := c.value + 1; i < len(t.Columns); i++ {
 		name := t.Columns[i]
@@ -56,7 +56,7 @@ func (p *parser) bandwidthColumns(t *textio.Table, c columns) []int {
 }
 
 // addsValues reports whether a column has values of its own: it is neither a constant, such as a limit, nor a copy of first.
-func (p *parser) addsValues(t *textio.Table, first, column int) bool {
+func (p *textParser) addsValues(t *textio.Table, first, column int) bool {
 	const rounding = 0.01
 	scale := p.columnUnit(t, column) / p.columnUnit(t, first)
 	varies, differs, numbers := false, false, false
@@ -70,7 +70,7 @@ func (p *parser) addsValues(t *textio.Table, first, column int) bool {
 }
 
 // columnUnit returns the factor that converts the numbers of a column to GB/s.
-func (p *parser) columnUnit(t *textio.Table, column int) float64 {
+func (p *textParser) columnUnit(t *textio.Table, column int) float64 {
 	name := t.Columns[column]
 	if t.Units != nil {
 		name += " " + t.Units[column]
@@ -83,7 +83,7 @@ func (p *parser) columnUnit(t *textio.Table, column int) float64 {
 }
 
 // parseBandwidthColumns parses the rows once for each bandwidth column. Several are days, rails, or else tests.
-func (p *parser) parseBandwidthColumns(t *textio.Table, first columns) error {
+func (p *textParser) parseBandwidthColumns(t *textio.Table, first columns) error {
 	all := p.bandwidthColumns(t, first)
 	if len(all) > maxBandwidthColumns {
 		return fmt.Errorf("line %d: %d columns of bandwidths: expected at most %d", max(1, t.Rows[0].Line-1), len(all), maxBandwidthColumns)

@@ -11,6 +11,7 @@ import (
 
 	"busbw/collectives"
 	"busbw/collectives/linktest"
+	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
 	"busbw/collectives/transport"
@@ -29,7 +30,7 @@ type job struct {
 	ranks   []*collectives.Rank
 }
 
-func rail(o *options) (rdma.Rail, rdma.Settings, error) {
+func rail(o *options) (rdma.Rail, ncclenv.IB, error) {
 	s, _, err := rdma.ParseSettings(o.rails)
 	if err != nil {
 		return rdma.Rail{}, s, err

@@ -135,7 +135,7 @@ func (g *table) Finish() {
 		Memory: record.MemoryHost, Dtype: "float", Ranks: w.Ranks[0], Groups: 1,
 		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + "gloo benchmark"}
 	if w.Op == "" {
-		base.Op = parser.UnknownOp
+		base.Op = record.UnknownOp
 		w.Notes = append(w.Notes, "the text does not name the operation")
 	}
 	if strings.HasPrefix(g.algorithm, "cuda_") {

@@ -33,7 +33,7 @@ func (t *NamedRows) Add(o *token.Object) {
 	if o.Has("numcycle") || o.Has("rankspernode") || o.Has("gpusperrank") || o.Has("inplace") { // only rccl-tests has these columns
 		tool, engine, memory = RCCLTool, record.RCCLEngine, "hip"
 	}
-	r := record.Result{Op: parser.UnknownOp, Engine: engine, Memory: memory,
+	r := record.Result{Op: record.UnknownOp, Engine: engine, Memory: memory,
 		Source: record.ImportedSource + tool, Mode: record.Pipelined, Aggregate: 1, Groups: 1,
 		Bytes: int64(size.Value), Count: int64(math.Min(max(o.Number("count", "numelements", "elements").Value, 0), 1<<50)),
 		Dtype: o.Text("type") + o.Text("dtype"), Redop: o.Text("redop"),
@@ -72,7 +72,7 @@ func (t *NamedRows) Add(o *token.Object) {
 	if !t.open || r.Op != t.last.Op || r.Ranks != t.last.Ranks || r.Nodes != t.last.Nodes {
 		w := parser.TestRun{Run: t.NextRunName(), Tool: tool, Groups: 1, Beside: 1, State: parser.Bare, Line: o.Line,
 			Notes: []string{"imported from rows with named columns"}}
-		if r.Op != parser.UnknownOp {
+		if r.Op != record.UnknownOp {
 			w.Op, w.OpFrom = r.Op, parser.Named
 		}
 		if r.Ranks > 0 {

@@ -196,7 +196,7 @@ func (s *Reader) baseRecord(blk *block, run *runRows, w *testRun) record.Result 
 	if w.Tool == RCCLTool {
 		r.Engine, r.Memory = record.RCCLEngine, "hip"
 	}
-	r.Op = cmp.Or(r.Op, parser.UnknownOp)
+	r.Op = cmp.Or(r.Op, record.UnknownOp)
 	if w.Ranks[0] != w.Ranks[1] {
 		r.Ranks = 0
 	}

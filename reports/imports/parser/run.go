@@ -59,9 +59,6 @@ const (
 	Pair        = "a pair"
 )
 
-// UnknownOp is the operation of a record whose text does not reveal one.
-const UnknownOp = record.UnknownOp
-
 // Texts that several tools use.
 const (
 	FirstSizeHung     = "header but no rows: the first size never finished, or the job was killed"

@@ -131,7 +131,7 @@ func (p *test) addNotes(w *parser.TestRun) {
 // baseRecord returns the fields that all records of the test share.
 func (p *test) baseRecord(run string) record.Result {
 	r := record.Result{
-		Run: run, Op: cmp.Or(p.op, parser.UnknownOp), Engine: record.PerftestEngine, Scope: record.CrossScope,
+		Run: run, Op: cmp.Or(p.op, record.UnknownOp), Engine: record.PerftestEngine, Scope: record.CrossScope,
 		Link: record.LinkVerbs, Memory: record.MemoryHost, Dtype: "uint8", Ranks: 2, Groups: 1,
 		Mode: record.Pipelined, Aggregate: 1, Source: record.ImportedSource + "perftest", Config: p.info, Wrong: p.wrong,
 	}

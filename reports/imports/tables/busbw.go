@@ -124,7 +124,7 @@ const fromTable = record.ImportedSource + "a table of busbw"
 func (t *busbwTable) row(o *token.Object) record.Result {
 	r := t.base
 	r.Scope, r.Source, r.Aggregate, r.Stated = o.Text("scope"), fromTable, 1, &record.Stated{Time: record.StatedMedian}
-	r.Op = cmp.Or(r.Op, parser.UnknownOp)
+	r.Op = cmp.Or(r.Op, record.UnknownOp)
 	if at, ok := t.scopes[r.Scope]; ok {
 		r.Groups, r.Ranks, r.Link = at.Groups, at.Ranks, at.Link
 	}

@@ -82,7 +82,7 @@ func (p *handwritten) Finish() {
 			Groups: 1, Beside: 1, State: parser.Bare,
 			Notes: []string{"written by hand: the operation and the ranks are unknown; K and M are taken as powers of 1024"}}
 		for i, size := range p.sizes {
-			r := record.Result{Run: w.Run, Op: parser.UnknownOp, Engine: strings.ToLower(name), Bytes: size, Groups: 1, Aggregate: 1,
+			r := record.Result{Run: w.Run, Op: record.UnknownOp, Engine: strings.ToLower(name), Bytes: size, Groups: 1, Aggregate: 1,
 				Source: record.ImportedSource + "a pasted table", Seconds: []float64{p.times[i][c]}, Stated: &record.Stated{}}
 			s.Emit(p.line, &r)
 			if i == 0 || p.times[i-1][c] <= 0 {

@@ -22,7 +22,7 @@ var (
 )
 
 func checkAddresses(s section.Section) []record.Finding {
-	var as []judge.Address
+	var as []nccllog.Address
 	owner := map[string]string{} // address → interface, from ifconfig or ip addr
 	iface := ""
 	var out []record.Finding
@@ -41,7 +41,7 @@ func checkAddresses(s section.Section) []record.Finding {
 		if m := connectFailed.FindStringSubmatch(l); m != nil {
 			a, err := netip.ParseAddr(m[1])
 			if name := owner[m[1]]; err == nil && name != "" {
-				out = append(out, judge.Interfaces([]judge.Address{{Iface: name, Addr: a}}, s.Node, "interfaces")...)
+				out = append(out, judge.Interfaces([]nccllog.Address{{Iface: name, Addr: a}}, s.Node, "interfaces")...)
 				f := &out[len(out)-1]
 				f.Evidence = append(f.Evidence, record.Evidence{From: "message", Value: section.Shorten(l)})
 				if others := otherInterfaces(owner, name); f.Verdict == record.Fail && others != "" {
