@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -231,13 +230,4 @@ func endOfInputError(err error, name string, n int) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return fmt.Errorf("%s: damaged or unreadable after line %d: %w", name, n, err)
-}
-
-// Unpack returns the text of a plain or compressed stream, as textio.New does. The caller must call done.
-func Unpack(r io.Reader) (text *bufio.Reader, done func(), err error) {
-	t, err := textio.New(r, "the text")
-	if err != nil {
-		return nil, nil, err
-	}
-	return bufio.NewReader(t), func() { t.Close() }, nil
 }
