@@ -22,7 +22,6 @@ type trainingJob struct {
 	gpus              int // of each host
 	hasWorld          bool
 	restarts          int  // of all communicators, within the same processes
-	hidesIDs          bool // as NCCL before 2.18 does
 	seesOneGPU        bool // each process has its own CUDA_VISIBLE_DEVICES
 	logsOnlyFirstRank bool // of each host
 }
@@ -49,10 +48,8 @@ func (j trainingJob) logs() map[string]string {
 			for i, g := range groups {
 				comm := fmt.Sprintf("comm 0x%d", i+1)
 				fmt.Fprintf(&b, "%s%s rank %d nRanks %d nNodes %d localRanks 1 localRank 0 MNNVL 0\n", head, comm, g.rank, g.ranks, g.nodes)
-				if !j.hidesIDs {
-					fmt.Fprintf(&b, "%sncclCommInitRankConfig %s rank %d nranks %d cudaDev %d nvmlDev %d busId 1 commId 0x%d%d%d - Init COMPLETE\n",
-						head, comm, g.rank, g.ranks, device, gpu, j.id, round, g.number)
-				}
+				fmt.Fprintf(&b, "%sncclCommInitRankConfig %s rank %d nranks %d cudaDev %d nvmlDev %d busId 1 commId 0x%d%d%d - Init COMPLETE\n",
+					head, comm, g.rank, g.ranks, device, gpu, j.id, round, g.number)
 				fmt.Fprintf(&b, "%sAllReduce: opCount 0 sendbuff 0x1 recvbuff 0x2 count 1024 datatype 7 op 0 root 0 %s [nranks=%d] stream 0x3\n",
 					head, comm, g.ranks)
 			}
@@ -91,10 +88,6 @@ func TestCallsOfTwoJobsAreNeverAdded(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	for i := range 60 {
 		a, b, inOneFile := randomTrainingJob(rnd, "a", 1), randomTrainingJob(rnd, "b", 2), i%4 == 0
-		if i%5 == 0 { // without ids, only the same job on the same hosts shows
-			a.hidesIDs, b = true, a
-			b.name, b.id, b.hidesIDs = "b", 2, true
-		}
 		if table, _, err := ReadWorkload([]string{saveLogs(t, inOneFile, a)}); err != nil || len(table) == 0 {
 			t.Errorf("%+v: %d cases, %v", a, len(table), err)
 		}

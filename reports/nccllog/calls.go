@@ -54,46 +54,47 @@ func (c *Calls) Parse(line []byte) {
 		m := fields{rest: message}
 		switch name := m.word(); {
 		case string(name) == "comm":
-			c.parseComm(head, m)
+			c.parseShape(head, m)
+			c.parseInit(head, m)
 		case bytes.HasPrefix(name, []byte("ncclComm")) && m.skip("comm "): // newer releases name the function first
-			c.parseComm(head, m)
+			c.parseInit(head, m)
 		case m.skip("opCount "):
 			c.parseCall(head, bytes.TrimSuffix(name, []byte(":")), m)
 		}
 	}
 }
 
-// parseComm parses what follows "comm ": either "0x55d0 rank 0 nranks 16 … commId 0x47dc - Init COMPLETE", or
-// "0x55d0 rank 0 nRanks 16 nNodes 2 localRanks 8 …", which NCCL logs since 2.20.
-func (c *Calls) parseComm(head []byte, m fields) {
-	process, device := c.setKey(head, m.word())
-	rank := m.number("rank ")
-	if process == 0 || rank < 0 {
-		return
-	}
-	addProcess := func(ranks int64, id []byte) {
-		if ranks > max(rank, 1) {
-			c.Processes.add(c.key[:process], place{rank: rank, ranks: ranks, device: string(device)}, id)
-		}
-	}
-	if m.skip("nranks ") {
-		ranks := decimal(m.word())
-		if own, _, _ := bytes.Cut(m.rest, []byte(afterDevice)); bytes.Contains(own, []byte("- Init ")) { // the line is whole
-			_, m.rest, _ = bytes.Cut(own, []byte(" commId "))
-			addProcess(ranks, m.word())
-		}
-		return
-	}
+// parseShape parses the rest of "comm 0x55d0 rank 0 nRanks 16 nNodes 2 localRanks 8 …", which NCCL logs since 2.20.
+func (c *Calls) parseShape(head []byte, m fields) {
+	comm := m.word()
+	m.number("rank ")
 	ranks, nodes := m.number("nRanks "), m.number("nNodes ")
-	if !m.skip("localRanks") || nodes < 1 || nodes > ranks || ranks > record.MaxRanks {
+	process, device := c.setKey(head, comm)
+	if !m.skip("localRanks") || process == 0 || nodes < 1 || nodes > ranks || ranks > record.MaxRanks {
 		return
 	}
-	addProcess(ranks, nil)
 	if c.shapes == nil {
 		c.shapes = map[string]shape{}
 	}
 	if _, isKnown := c.shapes[string(c.key)]; isKnown || len(c.shapes) < maxCommunicators {
 		c.shapes[string(c.key)] = shape{ranks: int(ranks), nodes: int(nodes), device: string(device)}
+	}
+}
+
+// parseInit parses the rest of "comm 0x55d0 rank 0 nranks 16 … commId 0x47dc - Init COMPLETE". A communicator that was split may have no
+// id, but its parent links the same processes.
+func (c *Calls) parseInit(head []byte, m fields) {
+	comm := m.word()
+	at := place{rank: m.number("rank "), ranks: m.number("nranks ")}
+	own, _, _ := bytes.Cut(m.rest, []byte(afterDevice))
+	_, m.rest, _ = bytes.Cut(own, []byte(" commId "))
+	id := m.word()
+	hasID := len(id) <= maxName && string(id) != "0x0" && bytes.Contains(m.rest, []byte("- Init ")) // so the id is whole
+	if !hasID || at.rank < 0 || at.ranks <= max(at.rank, 1) {
+		return
+	}
+	if process, _ := c.setKey(head, comm); process > 0 {
+		c.Processes.add(string(c.key[:process]), at, string(id))
 	}
 }
 

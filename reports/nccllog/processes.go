@@ -1,10 +1,8 @@
 package nccllog
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"strings"
 
 	"busbw/reports/textfmt"
 )
@@ -12,16 +10,13 @@ import (
 // ErrSeveralJobs means that the calls in some logs must not be added up.
 var ErrSeveralJobs = errors.New("the logs have the calls of several jobs")
 
-const fnvPrime = 1099511628211
-
 // maxLinks bounds the processes and communicators of [Processes], and so its memory.
 const maxLinks = 1 << 19
 
 // Processes tells the processes of one job from those of another. The zero value is ready to use.
 //
 // Processes that share a communicator's id belong to one job, also through others. Two that are not linked like that belong to different
-// jobs if they have the same rank in their largest communicators. Without ids, they must have the same host, device and rank in
-// all of them, because each group of a job has its own rank 0.
+// jobs if they have the same rank in their largest communicators.
 type Processes struct {
 	all     []*member
 	byName  map[string]*member
@@ -33,26 +28,15 @@ type Processes struct {
 type member struct {
 	name, file string // name is "host:pid"
 	place
-	allRanks uint64  // a hash of its rank in each communicator
-	linked   *member // toward the one that stands for its job; nil in that one
+	linked *member // toward the one that stands for its job; nil in that one
 }
 
 // A place is a process's part in a communicator.
-type place struct {
-	rank, ranks int64
-	device      string
-	hasID       bool
-}
+type place struct{ rank, ranks int64 }
 
-// replaces reports whether p says more about the place of its process in the job than old.
+// replaces reports whether p says more about the place of its process in the job than old. The threads of a process log in any order.
 func (p place) replaces(old place) bool {
-	switch {
-	case p.ranks != old.ranks:
-		return p.ranks > old.ranks
-	case p.hasID != old.hasID:
-		return p.hasID
-	}
-	return p.rank < old.rank // the threads of a process log in any order
+	return p.ranks > old.ranks || p.ranks == old.ranks && p.rank < old.rank
 }
 
 func (m *member) job() *member {
@@ -65,16 +49,10 @@ func (m *member) job() *member {
 	return m
 }
 
-// add notes the place of a process in a communicator. id is empty if the line has none.
-func (p *Processes) add(name []byte, at place, id []byte) {
-	at.hasID = len(id) > 0 && len(id) <= maxName && !bytes.Equal(id, []byte("0x0"))
-	m := p.member(string(name), "", at)
-	if m == nil {
-		return
-	}
-	m.allRanks = m.allRanks*fnvPrime + uint64(at.rank)
-	if at.hasID {
-		p.link(m, string(id))
+// add notes the place of a process in a communicator.
+func (p *Processes) add(name string, at place, id string) {
+	if m := p.member(name, "", at); m != nil {
+		p.link(m, id)
 	}
 }
 
@@ -116,11 +94,9 @@ func (p *Processes) Take(file string, other *Processes) {
 	defer func() { *other = Processes{} }()
 	p.isShort = p.isShort || other.isShort
 	for _, m := range other.all {
-		own := p.member(m.name, file, m.place)
-		if own == nil {
+		if p.member(m.name, file, m.place) == nil {
 			return
 		}
-		own.allRanks += m.allRanks
 	}
 	for _, m := range other.all {
 		joinJobs(p.byName[m.name], p.byName[m.job().name])
@@ -132,24 +108,14 @@ func (p *Processes) Take(file string, other *Processes) {
 
 // CheckOneJob returns [ErrSeveralJobs], with the files of two of the jobs, if the processes show that.
 func (p *Processes) CheckOneJob() error {
-	type seat struct {
-		place
-		host     string
-		allRanks uint64
-	}
 	if p.isShort {
 		return nil
 	}
-	taken := map[seat]*member{}
+	taken := map[int64]*member{} // by rank
 	for _, m := range p.all {
-		s := seat{place: place{rank: m.rank}}
-		if !m.hasID {
-			s.place, s.allRanks = m.place, m.allRanks
-			s.host, _, _ = strings.Cut(m.name, ":")
-		}
-		first := taken[s]
+		first := taken[m.rank]
 		if first == nil {
-			taken[s] = m
+			taken[m.rank] = m
 		} else if first.job() != m.job() {
 			return fmt.Errorf("%w: the processes %s and %s are both rank %d, and share no communicator; one job is in %s, and another in %s; "+
 				"give the logs of one job", ErrSeveralJobs, textfmt.Printable(first.name), textfmt.Printable(m.name), m.rank,
