@@ -59,7 +59,7 @@ func TestSideNames(t *testing.T) {
 	if _, err := readVariant(os.Stderr, file+"#2"); err == nil || !strings.Contains(err.Error(), "fewer than 2 runs") {
 		t.Errorf("#2 of one run: %v", err)
 	}
-	if s, err := readVariant(os.Stderr, file+"#1"); err != nil || len(s.Results) != 12 {
-		t.Errorf("#1: %d results, %v", len(s.Results), err)
+	if s, err := readVariant(os.Stderr, file+"#1"); err != nil || len(s.Samples) != 12 {
+		t.Errorf("#1: %d results, %v", len(s.Samples), err)
 	}
 }
