@@ -124,7 +124,9 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	if err := f.applyOutputFlags(fl); err != nil {
 		return usageError{err}
 	}
-	if f.workload != nil && (len(f.Counts) > 1 || f.profile.name != "" || f.format == fmtutil.NCCLFormat || f.jsonFile != "") {
+	writesAsNCCLTests := f.format == fmtutil.NCCLFormat || f.jsonFile != ""
+	needsOwnCases := len(f.Counts) > 1 || f.profile.name != "" || writesAsNCCLTests
+	if f.workload != nil && needsOwnCases {
 		return usageError{errors.New("--workload measures one job on its own nodes: omit --profile, -J, --format nccl and a list of --nodes")}
 	}
 	if err := cmp.Or(f.readWorkload(errs), f.dropJobLogging(errs)); err != nil {

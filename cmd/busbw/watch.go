@@ -69,7 +69,7 @@ failed test, a fallback to TCP or to host memory, or a missing node, also earlie
 			if f.from != "" {
 				return f.judge(cmd.OutOrStdout(), cmd.ErrOrStderr(), append([]string{f.from}, args...))
 			}
-			// By default, garbage doubles the memory. A fixed limit would thrash with the longer history of an earlier release.
+			// By default, garbage doubles the memory. A fixed limit would thrash with a history that exceeds it.
 			if os.Getenv("GOGC") == "" {
 				defer debug.SetGCPercent(debug.SetGCPercent(25))
 			}

@@ -70,7 +70,7 @@ func measuredOps(results []Sample) map[string]bool {
 func (v *coverage) lost(r *Sample) bool {
 	table := tableKey(r, v.apart)
 	_, began := v.largest[table]
-	failedSomewhere := v.endsEarly && v.short == nil // perftest and the imports of earlier releases do not say where
+	failedSomewhere := v.endsEarly && v.short == nil // some logs, such as those of perftest, do not say where
 	if v.endsEarly && !began || failedSomewhere {
 		return true
 	}

@@ -35,7 +35,6 @@ type Finding struct {
 	Remedy   string     `json:"remedy,omitempty"` // how to fix a warning or failure
 	Slot     *Slot      `json:"slot,omitempty"`   // set by the check pcie-link
 
-	// Findings of earlier releases have none of these.
 	Device Device `json:"device,omitzero"` // the part that it is about; zero for the whole node
 	State  string `json:"state,omitempty"` // of a port, such as PortDown; Registering; ByDesign; for rdma-pkey, the partition in use
 	// Related are the devices behind a bridge that has a problem, or the GPU at the other end of a device test that has one.

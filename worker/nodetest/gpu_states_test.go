@@ -16,7 +16,7 @@ const (
 func TestGPUsWithoutCUDA(t *testing.T) {
 	t.Parallel()
 	u := newUser(t, smallMachine("wsl", 1, "FAKECUDA_FAIL=cuInit:1:999")) // not even its bus shows the GPU
-	expectAll(t, u.enter(checkStatus, 0), "unverified ", "999", "nvidia-uvm")
+	expectAll(t, u.enter(checkStatus, 1), "unverified ", "999", "nvidia-uvm")
 	expectAll(t, u.enter(oneCase+"-g 2", 1), "999", "--memory host")
 	u.enter(oneCase+"-g 2 --memory host --output host.jsonl", 0)
 	u.enter(oneCase+"-g 2 --memory host --resume host.jsonl", 0)

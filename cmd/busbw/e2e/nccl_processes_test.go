@@ -69,8 +69,8 @@ func TestLayouts(t *testing.T) {
 	if said := run("compare old.jsonl processes.jsonl"); !regexp.MustCompile(`layout.*threads.*processes`).MatchString(said) {
 		t.Errorf("compare does not name the layouts:\n%s", said)
 	}
-	said := run(shortNCCLRun + "--sizes 4K,8K -R 1 --local 1x2 --resume old.jsonl")
-	if !strings.Contains(stored("old.jsonl"), `"layout":"threads"`) {
+	said := run(shortNCCLRun + "--sizes 4K,8K -R 1 --local 1x2 --resume threads.jsonl")
+	if strings.Count(stored("threads.jsonl"), `"layout":"threads"`) != 2 {
 		t.Errorf("not resumed with threads:\n%s", said)
 	}
 	if said := run(shortNCCLRun + "--sizes 4K,8K -R 1 -t 2 --resume processes.jsonl"); !strings.Contains(said, "its ranks were processes") {
