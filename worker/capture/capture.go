@@ -78,7 +78,7 @@ func readWithJob(r io.Reader, device string, gbps float64, known *imports.Job) (
 	if section.LooksEncoded(b) {
 		return got, fmt.Errorf("%w: it looks encoded or compressed", ErrNothing)
 	}
-	text := string(b)
+	text, hasKernelForm := string(b), imports.IsKernelLog(b) // b is not kept, because a log can be large
 	if strings.TrimSpace(text) == "" {
 		return got, textio.ErrEmpty
 	}
@@ -88,7 +88,7 @@ func readWithJob(r io.Reader, device string, gbps float64, known *imports.Job) (
 	if len(got.Findings)+len(got.progress)+len(got.Modules)+len(got.Counters) == 0 {
 		return got, ErrNothing
 	}
-	got.isKernelLog = got.outputs.has(kernelOutput) && imports.IsKernelLog(b)
+	got.isKernelLog = got.outputs.has(kernelOutput) && hasKernelForm
 	return got, nil
 }
 
