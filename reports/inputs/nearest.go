@@ -205,7 +205,7 @@ func (f *File) isLog() bool {
 // withoutExtracts leaves out the logs that do not list their nodes if others do, because those are mostly extracts. One that shows
 // a fault stays, unless the log of the same name shows one too.
 func (s *search) withoutExtracts(logs []File) []File {
-	hasNodes := func(f File) bool { return f.Text.BadName != nil || f.hasNodes }
+	hasNodes := func(f File) bool { return f.hasNodes }
 	isBad := func(f File) bool { return f.Text.Bad() || f.hasWrongData }
 	stem := func(f File) string { return strings.TrimSuffix(f.Path, filepath.Ext(f.Path)) }
 	isReported := map[string]bool{} // for each log that lists its nodes
@@ -213,7 +213,8 @@ func (s *search) withoutExtracts(logs []File) []File {
 		isReported[stem(f)] = isReported[stem(f)] || isBad(f)
 	}
 	return sliceutil.Filter(logs, func(f File) bool {
-		isExtract := len(isReported) > 0 && f.Text.Records > 0 && !f.hasNodes && (!isBad(f) || isReported[stem(f)])
+		listsNoNodes := !f.hasNodes && f.Text.BadName == nil
+		isExtract := len(isReported) > 0 && f.Text.Records > 0 && listsNoNodes && (!isBad(f) || isReported[stem(f)])
 		if isExtract {
 			s.omitted.addFiles("file", "without nodes", []string{f.Path})
 		}

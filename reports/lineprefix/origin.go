@@ -2,7 +2,7 @@ package lineprefix
 
 import (
 	"bytes"
-	"unsafe"
+	"unicode/utf8"
 
 	"busbw/reports/lazyregexp"
 	"busbw/reports/textio"
@@ -30,7 +30,10 @@ func ParseOrigin(head []byte, likelyHost string) Origin {
 	if !hasThread || !hasProcess {
 		return Origin{}
 	}
-	start := bytes.LastIndexAny(host, " \t:]\"'") + 1
+	start, allBits := len(host), byte(0)
+	for ; start > 0 && !precedesHost(host[start-1]); start-- { // one pass, because this runs on each line of a log
+		allBits |= host[start-1]
+	}
 	row := bytes.TrimRight(host[:start], " ")
 	if n := len(row); n > 0 && start-n >= 2 && (isDigit(row[n-1]) || isLetter(row[n-1])) { // cells are two blanks apart
 		if cell, ok := bytes.CutSuffix(host[start:], []byte(likelyHost)); ok && likelyHost != "" {
@@ -39,10 +42,14 @@ func ParseOrigin(head []byte, likelyHost string) Origin {
 			start += cell[1]
 		}
 	}
-	if name := host[start:]; textio.IsDamaged(unsafe.String(unsafe.SliceData(name), len(name))) { // it only reads
+	if name := host[start:]; allBits >= utf8.RuneSelf && textio.IsDamaged(string(name)) {
 		return Origin{Before: head[:start], DamagedHost: name}
 	}
 	return Origin{Before: head[:start], Host: host[start:], Process: process[start:]}
+}
+
+func precedesHost(c byte) bool {
+	return c == ' ' || c == '\t' || c == ':' || c == ']' || c == '"' || c == '\''
 }
 
 // cutID removes a colon and a number from the end of t.
