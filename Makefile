@@ -20,7 +20,7 @@ run: build ## measure a small cluster on this machine
 	./bin/busbw run --local 2x2 --op all_reduce,broadcast --algo ring,tree --sizes 8,16K,256K,4M --time 50ms
 	@echo; echo 'More to try: see "Try it without a GPU" in README.md.'
 
-# Needs no root, passes on a busy machine, and uses none of its devices or settings (reports/hosttest). make lint runs go vet.
+# Needs no root, passes on a busy machine, and uses none of its devices or settings (reports/testkit/hosttest). make lint runs go vet.
 # Collecting garbage less often saves a third of the simulations' CPU time. The long packages start first, so that none runs alone
 # at the end. On two cores, a third package runs while the others wait for timers.
 LONG_PACKAGES := ./cmd/busbw ./coordinator/measure ./worker/runner ./worker/gpu
@@ -61,7 +61,7 @@ image: ## a minimal container image (on Debian; elsewhere use the Dockerfile)
 	  cmd/busbw/packaging/image.sh $$d/busbw $$(go env GOARCH) $(VERSION) bin/busbw-image.tar
 
 clean: ## remove what was built
-	rm -rf bin reports/pagetest/out
+	rm -rf bin reports/testkit/pagetest/out
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-21s %s\n", $$1, $$2 }' Makefile

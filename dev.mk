@@ -342,7 +342,7 @@ test-behind: build ## how many slow nodes busbw run names (root)
 SEED ?= 1
 FAULTS ?= 60
 MUTATE ?= ./worker/runner ./worker/judge ./coordinator/accept ./coordinator/profile ./coordinator/pairs ./coordinator/verdict \
-  ./reports/conclusion ./reports/compare ./reports/nccllog
+  ./reports/conclusion ./reports/compare ./reports/imports/nccllog
 test-mutations: ## how many of FAULTS random one-line faults the quick tests catch (SEED, MUTATE)
 	go test -vet=off ./.ci/mutate
 	go run ./.ci/mutate -seed $(SEED) -n $(FAULTS) $(MUTATE)
@@ -486,19 +486,19 @@ plan-proof: build ## how far predictions are off
 
 # The HTML report in headless Chromium (Debian: chromium, and node with npm):
 # no console errors, no requests, axe-core clean, under 2 MB; pictures in
-# reports/pagetest/out. Also that the bundled chart library is what its
+# reports/testkit/pagetest/out. Also that the bundled chart library is what its
 # sources give.
 page: needs-page ## the HTML report in a browser
-	cd reports/pagetest && npm ci --ignore-scripts --no-audit --no-fund
-	rm -rf reports/pagetest/out && mkdir reports/pagetest/out
-	$(MAKE) --no-print-directory echarts ECHARTS=pagetest/out/echarts.min.js
-	cmp reports/pagetest/out/echarts.min.js reports/render/page/echarts.min.js
-	BUSBW_PAGES=$(CURDIR)/reports/pagetest/out go test -count=1 -run 'TestHTML|TestPageNamesThePart' ./reports/render ./cmd/busbw
-	cd reports/pagetest && node check.mjs out out/*.html
+	cd reports/testkit/pagetest && npm ci --ignore-scripts --no-audit --no-fund
+	rm -rf reports/testkit/pagetest/out && mkdir reports/testkit/pagetest/out
+	$(MAKE) --no-print-directory echarts ECHARTS=reports/testkit/pagetest/out/echarts.min.js
+	cmp reports/testkit/pagetest/out/echarts.min.js reports/render/page/echarts.min.js
+	BUSBW_PAGES=$(CURDIR)/reports/testkit/pagetest/out go test -count=1 -run 'TestHTML|TestPageNamesThePart' ./reports/render ./cmd/busbw
+	cd reports/testkit/pagetest && node check.mjs out out/*.html
 
-ECHARTS := render/page/echarts.min.js
+ECHARTS := reports/render/page/echarts.min.js
 echarts: ## bundle the chart library
-	cd reports/pagetest && npx esbuild echarts.js --bundle --minify --format=iife --legal-comments=none --log-level=warning --outfile=../$(ECHARTS) \
+	cd reports/testkit/pagetest && npx esbuild echarts.js --bundle --minify --format=iife --legal-comments=none --log-level=warning --outfile=$(CURDIR)/$(ECHARTS) \
 	  --banner:js='/* Apache ECharts 6.1.0 (Apache-2.0, https://echarts.apache.org), with zrender (BSD-3-Clause) and tslib (0BSD); made by make echarts */'
 
 # Regenerates the console blocks of README.md and docs/, the pages in docs/samples, the stored examples, and the pictures (Debian: chromium).

@@ -11,7 +11,7 @@ import (
 
 	"busbw/collectives/reduce"
 	"busbw/collectives/transport"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // A Bundle holds a rank's links, one per port. Port i connects to the peer's port i, so traffic does not cross

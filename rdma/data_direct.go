@@ -15,7 +15,7 @@ import (
 	"unsafe"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // A data-direct interface is a second PCIe function of an adapter, on its GPU's switch. On Grace systems, traffic through

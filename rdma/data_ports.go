@@ -9,8 +9,8 @@ import (
 	"unicode"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma/naming"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/naming"
 )
 
 // This file decides which ports of a node carry the data of collectives. Checks, tests and limits all use this list.

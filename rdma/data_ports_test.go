@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // A testCard is a model of NIC.

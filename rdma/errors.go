@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/rdma/completion"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/completion"
 )
 
 // ErrAbsent indicates that libibverbs.so.1 is missing or that the program was built without cgo.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/naming"
 )
 
 // PickGID selects the entry of a port's GID table that its queue pairs use.

@@ -5,8 +5,8 @@ import (
 	"path"
 	"strconv"
 
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/naming"
 )
 
 // iffUp is the bit in an interface's flags that "ip link set up" sets (netdevice(7)).

@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/rdma/naming"
 	"busbw/rdma/verbstest"
+	"busbw/reports/hardware/naming"
 	"busbw/worker/gpu/gputest"
 )
 

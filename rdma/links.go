@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/naming"
 )
 
 // This file decides which physical links a port or a device stands for, and thus its rate.

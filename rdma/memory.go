@@ -12,7 +12,7 @@ import (
 	"strings"
 	"syscall"
 
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // Region is a registered memory region.

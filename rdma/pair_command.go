@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/naming"
 )
 
 // Verb is the RDMA operation of a link test.

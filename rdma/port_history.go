@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // WasInUse tells a port that has lost its link from a spare one that was never cabled. It reports whether the port has had a link

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/naming"
 )
 
 // Rail is a port that a rank may use.

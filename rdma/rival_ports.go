@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // NCCL knows no data ports. It merges the ports of an adapter, and gives each GPU the fastest and nearest adapters, of any model or

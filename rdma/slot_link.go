@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"busbw/collectives/transport"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // SlotLink carries pieces of GPU buffers over a Bundle without blocking. It is the network transport of worker/gpu.

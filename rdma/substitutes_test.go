@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"busbw/collectives/ncclenv"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // Whichever ports are down, each is replaced by one rank, and the other ranks have an active port each.

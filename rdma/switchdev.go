@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"slices"
 
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/naming"
 )
 
 // A NIC in switchdev mode, as on Spectrum-X, has an embedded switch. The RDMA device of its physical function then has a port for

@@ -16,9 +16,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 )
 
 // HCA is an RDMA device as shown by /sys/class/infiniband/NAME. Attributes that are missing there are nil or "".

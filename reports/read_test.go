@@ -7,7 +7,7 @@ import (
 
 	"busbw/reports"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestProgramsMayChangeTheResultsThatTheyRead(t *testing.T) {

@@ -64,7 +64,7 @@ func longTests(source fs.FS) (tests, packages []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	for s := range users.reach(shortMode(), symbol{pkg: module + "/reports/skiptest", name: "NeedRoot"}) {
+	for s := range users.reach(shortMode(), symbol{pkg: module + "/reports/testkit/skiptest", name: "NeedRoot"}) {
 		if s.inTest && isTest(s.name) {
 			tests, packages = append(tests, s.name), append(packages, s.pkg)
 		}

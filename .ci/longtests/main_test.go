@@ -44,7 +44,7 @@ func TestByMain(t *testing.T) {}`)},
 func TestTestsThatDependOnTheHost(t *testing.T) {
 	got, _, err := longTests(fstest.MapFS{
 		"a/a_test.go": {Data: []byte(`package a
-import ("os"; "testing"; "busbw/reports/skiptest")
+import ("os"; "testing"; "busbw/reports/testkit/skiptest")
 func needNoGPU(t *testing.T) { t.Skip() }
 func TestMachine(t *testing.T) { needNoGPU(t) }
 func TestRoot(t *testing.T) { skiptest.NeedRoot(t) }

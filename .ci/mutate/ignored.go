@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // formatsText reports whether a function writes output, or returns only text that it has put together.

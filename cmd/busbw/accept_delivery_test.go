@@ -21,9 +21,9 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A delivered is the outcome of an acceptance of simulated H100 nodes.

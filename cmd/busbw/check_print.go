@@ -9,12 +9,12 @@ import (
 	"strings"
 
 	"busbw/coordinator/accept"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/fmtutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 	"busbw/worker/capture"
 )
 

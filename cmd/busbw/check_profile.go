@@ -8,7 +8,7 @@ import (
 
 	"busbw/coordinator/fleet"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/check"
 	"busbw/worker/node"

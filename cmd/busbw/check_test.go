@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // checkLog returns the findings of busbw check --from on a text, and the table that it prints.

@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
-	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // compareFlags are the flags of busbw compare.

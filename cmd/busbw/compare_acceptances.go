@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"busbw/coordinator/accept/diff"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
-	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // acceptancePair is two stored acceptances, the baseline first.

@@ -15,8 +15,8 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/compare"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/skiptest"
 )
 
 // acceptInto accepts simulated nodes, and returns the screen.

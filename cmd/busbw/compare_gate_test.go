@@ -15,7 +15,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // ncclTest describes one launch of nccl-tests on two ranks, from 1 KiB on.

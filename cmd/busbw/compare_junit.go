@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"busbw/reports/compare"
-	"busbw/reports/fmtutil"
 	"busbw/reports/render"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func compareFormats() []string {

@@ -9,11 +9,11 @@ import (
 
 	"busbw/coordinator/measure"
 	"busbw/coordinator/verdict"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // exitError returns what a command returns after it has shown its conclusion. end is the error that ended it early, if any.

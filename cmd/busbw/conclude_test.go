@@ -24,11 +24,11 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // An outcome is one thing that happened to a command. It is shown in every format, live and from its file.

@@ -15,7 +15,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/document"
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
 )
 
 // configPath is the default configuration file.

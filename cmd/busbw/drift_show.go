@@ -8,9 +8,9 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/verdict"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 func writeChanges(out io.Writer, all []verdict.Changes) {

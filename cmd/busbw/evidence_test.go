@@ -21,10 +21,10 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // A loss takes evidence away from the file "in" of a directory, or from others beside it. It returns a pattern that names the gap.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 )
 
 // program is the value of --as: a program of nccl-tests. The zero value stands for none.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // defaultsOfNCCLTests are those of src/common.cu in nccl-tests 2.19.6, with what its programs always do.

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/coordinator/accept"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record/cmdline"
-	"busbw/reports/textfmt"
 )
 
 // invocation returns the flags with which a suggested command repeats the test of cmd. join reaches its nodes.

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // profileFlags are --profile and --network.

@@ -10,11 +10,11 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/profile"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // writeGatherLog writes a log of all_gather at 8 GiB on two nodes of eight GPUs.

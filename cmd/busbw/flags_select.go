@@ -16,10 +16,10 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/ssh"
 	"busbw/coordinator/verdict"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // maxHostFile limits the size of a file of node names, in bytes.

@@ -8,9 +8,9 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/ssh"
-	"busbw/reports/nodename"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 func (h *sshHosts) names() []string {

@@ -12,8 +12,8 @@ import (
 
 	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/record/workload"
 	"busbw/reports/terminal"
-	"busbw/reports/workload"
 )
 
 // workloadFlags are --workload and what it stands for.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func importCommand() *cobra.Command {

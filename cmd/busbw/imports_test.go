@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/goldentest"
+	"busbw/reports/testkit/goldentest"
 )
 
 // allowedImports maps each component to those that it may import, directly or through them.
@@ -29,45 +29,57 @@ func allowedImports() map[string]string {
 		"coordinator/settings":    "coordinator/document reports/record",
 		"coordinator/accept":      "coordinator/profile reports/render",
 		"coordinator/fleet":       "coordinator/profile",
-		"coordinator/profile":     "coordinator/document coordinator/pairs reports/nccllog",
+		"coordinator/profile":     "coordinator/document coordinator/pairs reports/imports/nccllog",
 		"coordinator/drift":       "coordinator/pairs",
 		"coordinator/pairs/parse": "coordinator/pairs reports/imports",
-		"coordinator/pairs":       "reports",
+		"coordinator/pairs":       "reports/store",
 		"coordinator/plan":        "coordinator/profile reports/render",
-		"coordinator/cables":      "rdma reports",
+		"coordinator/cables":      "rdma reports/terminal",
 		"coordinator/document":    "",
 
 		"worker/agent":     "coordinator/launch worker/check reports/render",
-		"worker/runner":    "coordinator/launch worker/node worker/nccl reports/nccllog",
+		"worker/runner":    "coordinator/launch worker/node worker/nccl reports/imports/nccllog",
 		"worker/check":     "worker/recording worker/capture",
 		"worker/recording": "worker/node",
 		"worker/node":      "worker/gpu worker/nvml worker/topo",
 		"worker/capture":   "worker/topo reports/imports",
-		"worker/topo":      "worker/judge reports",
-		"worker/judge":     "rdma reports/nccllog",
+		"worker/topo":      "worker/judge reports/terminal",
+		"worker/judge":     "rdma reports/imports/nccllog",
 		"worker/nvml":      "reports/record",
 		"worker/gpu":       "collectives",
 		"worker/nccl":      "collectives",
 
-		"reports/inputs":   "reports/imports",
-		"reports/imports":  "reports/nccllog reports",
-		"reports/nccllog":  "reports/workload reports/record",
-		"reports/render":   "reports",
-		"reports":          "reports/workload reports/record",
-		"reports/workload": "reports/record",
-		"reports/record":   "collectives",
-		"rdma":             "collectives",
-		"collectives":      "",
+		"rdma":                    "collectives",
+		"reports/inputs":          "reports/imports reports/compare",
+		"reports/render":          "reports/compare reports/store",
+		"reports/imports":         "reports/imports/nccllog reports/store",
+		"reports/imports/nccllog": "reports/record",
+		"reports/compare":         "reports/conclusion",
+		"reports/store":           "reports/conclusion",
+		"reports/conclusion":      "reports/terminal",
+		"reports/terminal":        "reports/record",
+		"reports/record":          "collectives",
+		"collectives":             "",
 	}
 }
 
-// isLeaf reports whether every package may import pkg. Leaves import only other leaves.
+// layers lists the directories from the top down. A package imports none of a directory above its own.
+func layers() []string {
+	return []string{
+		"cmd", "worker", "coordinator", "rdma", "reports/inputs", "reports/render", "reports/imports", "reports/compare", "reports/store",
+		"reports/conclusion", "reports/terminal", "reports/record", "reports/hardware", "reports/stats", "reports/base", "collectives",
+	}
+}
+
+func isIn(pkg, dir string) bool { return pkg == dir || strings.HasPrefix(pkg, dir+"/") }
+
+// isLeaf reports whether every component may import pkg. Leaves import only other leaves.
 func isLeaf(pkg string) bool {
-	return slices.Contains([]string{
-		"collectives/ncclenv", "rdma/completion", "rdma/ibdiag", "rdma/naming", "reports/atomicfile", "reports/findingid",
-		"reports/filetree", "reports/guard", "reports/hardware", "reports/lazyregexp", "reports/lineprefix", "reports/nodename",
-		"reports/sliceutil", "reports/stats", "reports/straggler", "reports/textfmt", "reports/textio", "worker/nccl/tuner",
-	}, pkg)
+	return slices.ContainsFunc([]string{
+		"reports/base", "reports/stats", "reports/hardware",
+		"collectives/ncclenv", "rdma/ibdiag", "reports/imports/lineprefix", "reports/record/nodename", "reports/store/filetree",
+		"worker/nccl/tuner",
+	}, func(dir string) bool { return isIn(pkg, dir) })
 }
 
 // component returns the component of a package. A leaf or an unknown package is its own.
@@ -80,8 +92,8 @@ func component(pkg string) string {
 	return pkg
 }
 
-// imported returns the components that each component of the program imports, without leaves.
-func imported(t *testing.T) map[string]string {
+// packageImports returns the module's packages that each package of the program imports.
+func packageImports(t *testing.T) map[string][]string {
 	t.Helper()
 	list := exec.Command("go", "list", "-deps", "-f", `{{.ImportPath}} {{join .Imports " "}}`, ".")
 	list.Env = append(os.Environ(), "CGO_ENABLED=1")
@@ -89,16 +101,26 @@ func imported(t *testing.T) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := map[string]string{}
+	all := map[string][]string{}
 	for line := range strings.Lines(string(out)) {
 		words := strings.Fields(line)
 		pkg, ours := strings.CutPrefix(words[0], "busbw/")
 		for _, w := range words[1:] {
-			dep, ok := strings.CutPrefix(w, "busbw/")
-			if w == "busbw/reports" {
-				t.Errorf("%s imports %s, which is only for other programs: import the package that defines the name", pkg, w)
+			if dep, ok := strings.CutPrefix(w, "busbw/"); ours && ok {
+				all[pkg] = append(all[pkg], dep)
 			}
-			if from, to := component(pkg), component(dep); ours && ok && !isLeaf(dep) && from != to {
+		}
+	}
+	return all
+}
+
+// imported returns the components that each component of the program imports, without leaves.
+func imported(t *testing.T) map[string]string {
+	t.Helper()
+	all := map[string]string{}
+	for pkg, deps := range packageImports(t) {
+		for _, dep := range deps {
+			if from, to := component(pkg), component(dep); !isLeaf(dep) && from != to {
 				all[from] += " " + to
 			}
 		}
@@ -122,12 +144,15 @@ func TestImportsGoOneWay(t *testing.T) {
 	}
 }
 
-// The two directories would depend on each other, whatever allowedImports says.
-func TestCoordinatorImportsNoWorker(t *testing.T) {
-	for pkg, deps := range imported(t) {
-		for dep := range strings.FieldsSeq(deps) {
-			if strings.HasPrefix(pkg, "coordinator/") && strings.HasPrefix(dep, "worker/") {
-				t.Errorf("%s imports %s: move what both need below them, or pass it in from cmd/busbw", pkg, dep)
+// Two directories would depend on each other, whatever allowedImports says. Package reports is in no layer: it is for other programs.
+func TestImportsGoDown(t *testing.T) {
+	layer := func(pkg string) int {
+		return slices.IndexFunc(layers(), func(dir string) bool { return isIn(pkg, dir) })
+	}
+	for pkg, deps := range packageImports(t) {
+		for _, dep := range deps {
+			if layer(dep) < layer(pkg) {
+				t.Errorf("%s imports %s, which is in no layer below it: move what both need down, or pass it in", pkg, dep)
 			}
 		}
 	}

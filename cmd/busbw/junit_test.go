@@ -14,7 +14,7 @@ import (
 
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/fmtutil"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // junitOf returns the sorted names of a command's JUnit cases, each with those of its report and suite, and the number that failed.

@@ -20,7 +20,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/store"

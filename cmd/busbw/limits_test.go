@@ -17,12 +17,12 @@ import (
 // {NAME} is a constant of the package, and {NAME B} one in bytes.
 func statedLimits() [][3]string {
 	return [][3]string{
-		{"reports/textio", "a compressed file", "beyond {freeUnpacked B}, it may expand to {maxRatio} times its size"},
+		{"reports/base/textio", "a compressed file", "beyond {freeUnpacked B}, it may expand to {maxRatio} times its size"},
 		{"reports/inputs", "a directory", "{maxFiles} files"},
 		{"coordinator/document", "any YAML", "{maxDepth} levels of nesting; {maxKeys} keys in a mapping; {maxKeyBytes} bytes in a key; " +
 			"{maxTokens} keys, values and punctuation marks; no aliases"},
 		{"cmd/busbw", "a worker's settings", "{maxConfig B}"},
-		{"reports/textfmt", "a list of nodes", "{MaxHostlistNames} names"},
+		{"reports/base/textfmt", "a list of nodes", "{MaxHostlistNames} names"},
 		{"cmd/busbw", "a file with such a list", "{maxHostFile B}"},
 		{"coordinator/plan", "a cluster description", "{maxYAML B}"},
 		{"coordinator/plan", "a plan", "{maxNodes} GPUs; {maxPerNode} in a node"},

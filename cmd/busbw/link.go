@@ -18,9 +18,9 @@ import (
 	"busbw/coordinator/verdict"
 	"busbw/rdma"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // linkFlags are the flags of busbw link.

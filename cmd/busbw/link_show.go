@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // linkScreen prints a row for each link test as soon as it is measured.

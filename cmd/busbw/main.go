@@ -17,7 +17,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/terminal/fmtutil"
 	"busbw/worker/agent"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 func TestMain(m *testing.M) {

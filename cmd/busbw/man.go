@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // Every command has a manual page that lists its flags and that troff renders without warnings.

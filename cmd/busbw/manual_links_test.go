@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/sourcetest"
+	"busbw/reports/testkit/sourcetest"
 )
 
 var (

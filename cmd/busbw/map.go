@@ -15,13 +15,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/cables"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/terminal/fmtutil"
 	"busbw/worker/capture"
 )
 

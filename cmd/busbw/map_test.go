@@ -11,8 +11,8 @@ import (
 
 	"busbw/coordinator/cables"
 	"busbw/coordinator/measure"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // Two cables are exchanged between two calls: the second names them, as a fault and

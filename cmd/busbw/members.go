@@ -15,12 +15,12 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
-	"busbw/reports/nodename"
-	"busbw/reports/sliceutil"
+	"busbw/reports/record/nodename"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func membersCommand() *cobra.Command {

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record/cmdline"
-	"busbw/reports/textfmt"
 )
 
 // An mpirunHint gives busbw's way to say what some flags of mpirun say.

@@ -11,11 +11,11 @@ import (
 	"testing"
 
 	"busbw/coordinator/accept"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // logForm is how a launcher and a release of NCCL print the lines of two hosts, gpu01 and gpu02.

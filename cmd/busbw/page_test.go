@@ -20,7 +20,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // simulatedSetup returns a Setup that measures a simulated cluster.

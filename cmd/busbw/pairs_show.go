@@ -9,13 +9,13 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/verdict"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/fmtutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // pairDocument is the JSON output for one table.

@@ -17,11 +17,11 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // planFlags are the flags of busbw plan.

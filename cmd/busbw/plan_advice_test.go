@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // plannedSheet returns the last row of a plan's sheet by its headings, and standard error with the command's error.

@@ -12,11 +12,11 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // readMeasurements reads the results of --like: files, logs and directories. files has the file of each result.

@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"busbw/coordinator/settings"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // noteIgnoredPreloads says why an NCCL in LD_PRELOAD is not measured.

@@ -18,13 +18,13 @@ import (
 
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func profileCommand() *cobra.Command {

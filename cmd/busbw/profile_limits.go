@@ -9,11 +9,11 @@ import (
 
 	"busbw/coordinator/profile"
 	"busbw/coordinator/verdict"
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 const profileUsage = "profile with the limits; exit status 3 if a result misses one, 1 if busbw cannot tell"

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/fmtutil"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // A log without hosts is judged by import and report alike, and one to which no limit applies says so.

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/settings"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // targetFlags returns the shell-quoted flags with which another command reaches the same nodes, or "". The nodes of a

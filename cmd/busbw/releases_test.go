@@ -26,12 +26,12 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
 	"busbw/reports/compare"
-	"busbw/reports/findingid"
-	"busbw/reports/hosttest"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // TestFilesOfReleases opens the files that earlier releases wrote, and resumes those that it may.

@@ -14,15 +14,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
+	"busbw/reports/record/workload"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
-	"busbw/reports/workload"
+	"busbw/reports/terminal/fmtutil"
 	"busbw/worker/capture"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"busbw/reports/inputs"
+	"busbw/reports/record/workload"
 	"busbw/reports/render"
-	"busbw/reports/workload"
 	"busbw/worker/capture"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs/parse"
-	"busbw/reports/fmtutil"
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
+	"busbw/reports/terminal/fmtutil"
 	"busbw/worker/capture"
 )
 

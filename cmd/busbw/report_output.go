@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"io"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // A recordDraft is the file of report --output, before it is whole. Without that flag it is nil, and does nothing.

@@ -12,16 +12,16 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/verdict"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func (f *reportFlags) judgesPairs() bool { return f.pairs.MinGBps > 0 || f.pairs.Leaves.File != "" }

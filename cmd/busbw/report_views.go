@@ -8,14 +8,14 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/pairs/parse"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // showViews shows a pair test, sweeps and acceptances as their own commands did, and returns the conclusions that they ended with.

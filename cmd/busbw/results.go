@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/inputs"
 	"busbw/reports/render"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // The default parents of what commands store.

@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // tableOrJSON returns the formats of a command that has no others.

@@ -11,8 +11,8 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/profile"
-	"busbw/reports/fmtutil"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // A directory that holds only sweeps is not empty.

@@ -14,8 +14,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/sourcetest"
 	"busbw/reports/terminal"
+	"busbw/reports/testkit/sourcetest"
 )
 
 // inspectProgram calls visit for each syntax node of the program, without tests and their helpers. Paths are relative to the module.
@@ -48,7 +48,7 @@ func inspectProgram(t *testing.T, visit func(path string, n ast.Node)) {
 
 // Files are replaced by atomicfile.Replace, and YAML is parsed behind the limits of package document.
 func TestOnePlaceForEachJob(t *testing.T) {
-	const replace, decode = "reports/atomicfile/", "coordinator/document/"
+	const replace, decode = "reports/base/atomicfile/", "coordinator/document/"
 	places := map[string]string{
 		"os.Create": replace, "os.WriteFile": replace, "os.Rename": replace, "os.O_TRUNC": replace, "os.Truncate": replace,
 		"yaml.Unmarshal": decode, "yaml.UnmarshalWithOptions": decode, "yaml.NewDecoder": decode,
@@ -108,7 +108,7 @@ func TestPrintedCommandsAreQuoted(t *testing.T) {
 		}
 		switch n := n.(type) {
 		case *ast.BasicLit:
-			if strings.Contains(literalText(n), `'\''`) && path != "reports/textfmt/shell.go" {
+			if strings.Contains(literalText(n), `'\''`) && path != "reports/base/textfmt/shell.go" {
 				t.Errorf("%s quotes for the shell: use textfmt.ShellQuote", path)
 			}
 		case *ast.BinaryExpr:

@@ -16,11 +16,11 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
-	"busbw/reports/atomicfile"
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // runFlags are the flags of busbw run.

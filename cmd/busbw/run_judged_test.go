@@ -12,7 +12,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 const twoGPUProfile = `name: two

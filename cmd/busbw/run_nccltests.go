@@ -12,12 +12,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"busbw/coordinator/measure"
-	"busbw/reports/atomicfile"
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // maxLaunches bounds --launches and -N.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // nodeCounts is --nodes of busbw run, which also takes a list.

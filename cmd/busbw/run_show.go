@@ -16,14 +16,14 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/plan"
 	"busbw/coordinator/verdict"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // show prints the outcome of a run and returns the command's error. end is the error that ended the run early, if

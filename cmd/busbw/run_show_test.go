@@ -14,9 +14,9 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestARunSaysThatItCutTheMachine(t *testing.T) {

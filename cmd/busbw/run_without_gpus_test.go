@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/hosttest"
 	"busbw/reports/render"
+	"busbw/reports/testkit/hosttest"
 )
 
 const quickRun = "run --op all_reduce --scope intra --sizes 8 -n 1 -w 0 --output "

@@ -15,7 +15,7 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/selftest"
 	"busbw/rdma"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 	"busbw/worker/topo"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // size is a byte count on the command line, as textfmt.ParseSize reads it.

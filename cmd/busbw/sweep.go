@@ -16,8 +16,8 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
+	"busbw/reports/record/workload"
 	"busbw/reports/store"
-	"busbw/reports/workload"
 )
 
 // sweepFlags are the flags of busbw sweep.

@@ -19,9 +19,9 @@ import (
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/measure/sweeptest"
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
+	"busbw/reports/testkit/goldentest"
 )
 
 // tunableCluster has busbw's tuner plugin on every node, unless it lacks it on all.

@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 
 	"busbw/coordinator/measure"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/compare"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // keepSweepFiles writes the files that a sweep derives from its results. matrix is that of its follow-up, or "". If the command

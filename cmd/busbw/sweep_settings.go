@@ -19,8 +19,8 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // The defaults of -e and -f on NCCL. Its best algorithm can change from one power of two to the next, and still does

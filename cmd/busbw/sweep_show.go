@@ -9,13 +9,13 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 	"busbw/worker/nccl/tuner"
 )
 

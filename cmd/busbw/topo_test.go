@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
 	"busbw/worker/capture"
 )
 

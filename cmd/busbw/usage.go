@@ -15,9 +15,9 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/document"
 	"busbw/coordinator/measure"
+	"busbw/reports/base/textio"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // flagError rewords a flag parsing error. It adds a hint for a misspelled flag.

@@ -13,8 +13,8 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // Every command rejects flags that have no effect with --join, or none without it.

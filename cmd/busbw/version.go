@@ -14,8 +14,8 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/reduce"
 	"busbw/rdma"
-	"busbw/reports/fmtutil"
 	"busbw/reports/terminal"
+	"busbw/reports/terminal/fmtutil"
 	"busbw/worker/gpu"
 )
 

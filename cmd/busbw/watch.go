@@ -15,11 +15,11 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/verdict"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // watchFlags are the flags of busbw watch.

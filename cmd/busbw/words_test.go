@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/sourcetest"
+	"busbw/reports/testkit/sourcetest"
 )
 
 // Values that one package writes and another interprets are constants, most of them in reports/record/constants.go.
 // Code must not compare or look up their literal text.
 func TestNoWordIsComparedAsLiteral(t *testing.T) {
 	// These compare what other programs wrote,
-	others := []string{"reports/imports", "reports/textio", "reports/nccllog", "reports/recordtest", "coordinator/pairs/parse", "rdma/ibdiag", "worker/capture", "coordinator/cables", "worker/gpu/gputest/ptxvm", "worker/topo/topologyfile.go", "coordinator/plan/cluster.go",
+	others := []string{"reports/imports", "reports/base/textio", "reports/imports/nccllog", "reports/testkit/recordtest", "coordinator/pairs/parse", "rdma/ibdiag", "worker/capture", "coordinator/cables", "worker/gpu/gputest/ptxvm", "worker/topo/topologyfile.go", "coordinator/plan/cluster.go",
 		"reports/record/ncclpath"}
 	// and these are names of columns, flags, settings and a command, the same by chance.
 	chance := []string{`reports/compare/differences.go "memory"`, `reports/compare/differences.go "link"`, `cmd/busbw/flags_slurm.go "pairs"`,

@@ -15,11 +15,11 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // An alarm is how worrying the last lines of a command read.

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/sourcetest"
+	"busbw/reports/testkit/sourcetest"
 )
 
 // fields returns the leaf fields of a Config by name.

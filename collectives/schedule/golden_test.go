@@ -8,7 +8,7 @@ import (
 
 	. "busbw/collectives/schedule"
 	"busbw/collectives/schedule/scheduletest"
-	"busbw/reports/goldentest"
+	"busbw/reports/testkit/goldentest"
 )
 
 // TestPrintedSchedules compares every schedule for 4 and 5 ranks with testdata, which has one file per operation

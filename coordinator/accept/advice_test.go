@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -1,10 +1,10 @@
 package accept
 
 import (
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // ownFaults returns, by node, the first failure of a fault that only the node can explain. A node has the status Failed

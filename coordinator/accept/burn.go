@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // BurnReading is one check of a GPU's compute load.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // In a soak, the workers judge each reading of a GPU by the rules of the checks. This file sums up those verdicts.

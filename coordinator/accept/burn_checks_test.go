@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

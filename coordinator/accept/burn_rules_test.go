@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A soakedGPU holds all readings of one GPU, beside peers that keep 50 TFLOP/s.

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // namedCauses returns the causes that the conclusion names: the failures and what the pair tests flag. If these are all

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/findingmerge"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Cause is a root cause of failures or warnings.

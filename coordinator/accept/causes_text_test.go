@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 func TestHowCausesAreMerged(t *testing.T) {

@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingmerge"
+	"busbw/reports/conclusion/findingmerge"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // CheckStatuses returns the status of each node after its checks alone, by the rules of an acceptance. If no finding

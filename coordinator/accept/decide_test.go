@@ -7,7 +7,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

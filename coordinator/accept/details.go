@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/nodename"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // details returns what a vendor needs besides the verdicts.

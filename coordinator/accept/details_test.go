@@ -10,11 +10,11 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
-	"busbw/reports/fmtutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // copiesOf returns nodes with eight GPUs that copy at 55 GB/s. GPU 3 of node 1 reaches 27, and that node has an older

@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
+	"busbw/reports/conclusion/findingmerge"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // deviceTests lists the tests of a node's own devices: the Op of their results, the id of their findings, and their

@@ -7,11 +7,11 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // Values of Diagnosis.ID.

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // lineRateTolerance is the factor by which timing errors may lift a bandwidth above the line rate. It is our choice.

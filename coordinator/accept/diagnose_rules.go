@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // A reason is why a part is slow.

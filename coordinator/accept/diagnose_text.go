@@ -9,13 +9,13 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
+	"busbw/reports/conclusion/findingmerge"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // UnknownCause is the Cause of a diagnosis that found no explanation.

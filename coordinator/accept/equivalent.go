@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // equivalent returns the commands of perftest or nccl-tests that repeat the measurement of a problem, or nil. Their

@@ -6,12 +6,12 @@ import (
 	"io"
 	"slices"
 
+	"busbw/reports/base/guard"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/guard"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // An Excluder finds the nodes that the later stages of an acceptance leave out. It costs a fraction of Judge, and judges

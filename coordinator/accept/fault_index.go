@@ -3,8 +3,8 @@ package accept
 import (
 	"slices"
 
-	"busbw/reports/findingid"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 )
 
 // A faultIndex holds the faults of the nodes. A kernel log can name thousands of devices, so each is not tried against all others.

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

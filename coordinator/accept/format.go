@@ -3,7 +3,7 @@ package accept
 import (
 	"fmt"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // formatRates formats two rates with few digits, unless they would then look equal.

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"unicode"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 func TestOneLineReplacesExactlyTheControlCharacters(t *testing.T) {

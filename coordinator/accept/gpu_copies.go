@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )

@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // A faultGroup is faults with one cause outside their nodes: a limit that lies among healthy parts, a switch, or a fact in

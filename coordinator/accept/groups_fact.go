@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A trait is a value of a fact that some nodes have, and the others do not.

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // A limitKey is equal for the parts that miss one limit. All tests of a port's bandwidth count as one.

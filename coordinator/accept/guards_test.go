@@ -8,7 +8,7 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

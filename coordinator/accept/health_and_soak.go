@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )

@@ -10,7 +10,7 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

@@ -5,9 +5,9 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // An index finds the evidence about one node or device without a search through that of all nodes.

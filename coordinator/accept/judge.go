@@ -8,11 +8,11 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/guard"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/guard"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Input is the evidence about a set of nodes.

@@ -10,8 +10,8 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
-	"busbw/reports/guard"
+	"busbw/reports/base/guard"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 )
 
 var ncclVariableName = lazyregexp.New(`\bNCCL_\w+`)

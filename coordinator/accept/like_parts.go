@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // minSlotShare is the share of its slot's rate that a device must reach if others of its model do. It is our choice, and low,

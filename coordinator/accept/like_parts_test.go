@@ -8,9 +8,9 @@ import (
 	"busbw/coordinator/fleet"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func verdictsInOrder(found []record.Finding) []record.Verdict {

@@ -10,8 +10,8 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // restoreScreen composes the screen of a report of release 0.7 or earlier, and of one whose own screen could not be composed.

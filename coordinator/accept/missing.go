@@ -7,7 +7,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 const narrowLinkRemedy = "reseat the card and its riser, and check the slot's wiring and its bifurcation in the BIOS"

@@ -9,10 +9,10 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // nodeTable returns the worst result of each node in each test, or nil if nothing was measured.

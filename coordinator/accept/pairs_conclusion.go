@@ -9,12 +9,12 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // fabricFault returns the most severe failure or warning about the fabric as a whole, or nil.

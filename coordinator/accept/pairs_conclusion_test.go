@@ -14,9 +14,9 @@ import (
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // The conclusion of a pair test names the slow part, its bandwidth and a command.

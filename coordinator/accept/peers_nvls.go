@@ -5,8 +5,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A peerRate is the bandwidth of a collective within a node, and how it compares with the other nodes.

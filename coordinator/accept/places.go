@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -8,12 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // maxListedCauses bounds the causes on the screen. The report has all.

@@ -3,7 +3,7 @@ package accept
 import (
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"busbw/reports/base/guard"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/guard"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
-	"busbw/reports/textfmt"
 )
 
 // WithScreen returns the report as it is stored: with its screen, which depends on more than the other keys hold.

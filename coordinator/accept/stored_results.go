@@ -8,12 +8,12 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // WorstMeasured returns the lowest bandwidth of each test among the stored results of an acceptance, named as its report

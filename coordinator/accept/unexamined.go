@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // TestedPorts returns each RDMA port that the device tests have used. The tests between nodes use the same.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

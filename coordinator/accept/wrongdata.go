@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // isWidespread reports whether so many nodes have wrong data that software is the likelier cause. The share is our choice.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // onlyBarriers reports whether NCCL carries all data, so that busbw's own links carry only its barriers.

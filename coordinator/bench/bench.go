@@ -12,8 +12,8 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // commander is a running launch. Do sends a command to the runner of every node. It returns their replies by node,

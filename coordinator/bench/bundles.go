@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // bundles is the state of a launch whose ranks can have several RDMA ports by default.

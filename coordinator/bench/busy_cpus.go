@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // addBusyNodes notes in a result which ends of a stream were too busy to time it.

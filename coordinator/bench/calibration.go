@@ -8,10 +8,10 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // A limit that was measured under interference is too low, which shows when a result exceeds it. The limits are

@@ -10,9 +10,9 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Case describes one measurement, which becomes one Result.

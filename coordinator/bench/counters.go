@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textfmt"
 )
 
 // collectCounters adds the port counters that changed, the NVLink traffic and NCCL's cost to a result.

@@ -5,8 +5,8 @@ import (
 
 	"busbw/collectives/host"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // quotaNotes are the notes of results whose ranks have too low a CPU quota.

@@ -7,8 +7,8 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // nodeDefaults holds the variables that the nodes set for a launch, as the results of each engine record them.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // maxDeviceTests bounds the number of tests accepted from one node.

@@ -8,9 +8,9 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textfmt"
 )
 
 // Bounds on the effective settings that a node may report.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // maxNodeGroups bounds the header lines about one kind of device.

@@ -10,8 +10,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // DataNodes returns the nodes of the open launch, with the addresses at which they listen for data.

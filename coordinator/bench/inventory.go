@@ -2,9 +2,9 @@ package bench
 
 import (
 	"busbw/coordinator/launch"
-	"busbw/reports/nodename"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
+	"busbw/reports/record/nodename"
 )
 
 // takeInventory returns the inventory of the nodes at its first call, and then nil, so that a launch stores it once.

@@ -6,9 +6,9 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A lower bound on time gives an upper bound on busbw. Three bounds hold for any algorithm, provided that ranks

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A limit rests on the speed of all ports that may be used, because a result above it is invalid. A line rate is less if their

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // NeighbourRounds returns rounds of pairs that test each of n nodes with its successor in a ring. The pairs of a

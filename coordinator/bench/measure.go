@@ -13,8 +13,8 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/collectives/sim"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Measure runs one case. If a node refuses the case or validation fails, the Result records that. An error means

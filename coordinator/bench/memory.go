@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Memories returns the values of --memory.

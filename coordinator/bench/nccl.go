@@ -9,10 +9,10 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // engine returns the Engine of the case's results.

@@ -8,10 +8,10 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // NCCL's ranks meet through the first interface that has an address, even if that leads only to the BMC. The workers'

@@ -10,8 +10,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // If NCCL cannot connect, its error does not tell one faulty node from a wrong interface on all: every rank fails to reach the

@@ -14,9 +14,9 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
 )
 
 func addressOn(iface string, network, node int) cluster.DataAddr {

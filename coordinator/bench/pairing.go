@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // A port connects to the ports in the same place on other nodes: of the same local rank, and with the same index among

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // LongTime returns the duration of a test in a long round, given the usual one.

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A pair test measures a whole port, as iperf3 and perftest do, so only one rank uses a port at a time. In host memory

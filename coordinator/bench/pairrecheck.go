@@ -7,8 +7,8 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // RecheckRounds is the number of usual rounds in a recheck. Two connect all nodes.

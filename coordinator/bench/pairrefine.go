@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 const suspectsLeft = "the time budget ran out before all suspects were measured again"

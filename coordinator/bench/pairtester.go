@@ -11,8 +11,8 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // PairTester measures disjoint pairs at once. Over queue pairs it streams RDMA writes, as perftest does. Over TCP and

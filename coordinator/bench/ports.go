@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 const (

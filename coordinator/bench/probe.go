@@ -11,10 +11,10 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // A collective's time cannot tell a slow sender from a slow receiver: all ranks wait for the slowest. So a run

@@ -8,8 +8,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // isolatedRails returns an error that names two rails if the rails are separate networks and all nodes agree on the

@@ -12,7 +12,7 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
 	"busbw/reports/record"
-	"busbw/reports/workload"
+	"busbw/reports/record/workload"
 )
 
 // Request describes what to measure.

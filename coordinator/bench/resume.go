@@ -9,8 +9,8 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // CheckResumable returns an error unless all records come from a single busbw run.

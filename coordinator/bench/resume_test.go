@@ -9,8 +9,8 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func TestResumable(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // pairPort is one port of the cluster in pair tests.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Abilities describes what a node's ranks can use.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // unevenQueues simulates nodes on NCCL whose ranks have another speed in each batch. It adds up what they do after the mark.

@@ -8,8 +8,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // maxHello bounds the connection data that a node sends to its peer. 128 queue pairs need 1088 bytes.

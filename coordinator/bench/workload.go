@@ -9,10 +9,10 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
-	"busbw/reports/workload"
+	"busbw/reports/record/workload"
 )
 
 // SetWorkload makes the request measure the tests of a job.

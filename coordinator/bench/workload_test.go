@@ -9,7 +9,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
-	"busbw/reports/workload"
+	"busbw/reports/record/workload"
 )
 
 func nodesWithRanks(ranks ...int) (nodes []launch.Node) {

@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"busbw/rdma/ibdiag"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // FarEnds knows the switch ports to which nodes are connected, from a cable map and from the subnets themselves.

@@ -10,12 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // columns are the columns of the map's table and CSV file. --leaves of busbw pairs and accept reads "leaf".

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Cable connects a NIC's port to a switch.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // portName identifies a cable's port within its node.

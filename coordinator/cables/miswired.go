@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Miswired finds cables that are plugged into the wrong switch. The majority defines what is right: the nodes of a

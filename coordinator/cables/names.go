@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/nodename"
 	"busbw/reports/record"
+	"busbw/reports/record/nodename"
 )
 
 // NodeNames returns a function that turns the name of a node in a map, or in a tool's output, into that of its topology.

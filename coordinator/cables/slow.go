@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

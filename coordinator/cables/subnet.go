@@ -15,9 +15,9 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
-	"busbw/rdma/naming"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 )
 
 // Limits of the fabric's tools. Without access, each of their queries may take seconds to time out.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 )
 
 type reading struct {

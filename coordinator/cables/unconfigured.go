@@ -3,9 +3,9 @@ package cables
 import (
 	"fmt"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Unconfigured reports the links in the output of ibnetdiscover or iblinkinfo that are up but wait for a subnet

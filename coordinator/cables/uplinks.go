@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Uplinks checks the inter-switch links in the output of ibnetdiscover or iblinkinfo. It finds links that are

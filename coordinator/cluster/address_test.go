@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports/goldentest"
+	"busbw/reports/testkit/goldentest"
 )
 
 // TestPick runs testdata/net/*.txt: interfaces, then queries ("> …"), each followed by the choice and the

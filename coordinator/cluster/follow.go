@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // A follower is a member that has no route to a seed to show it the cluster's network: the first worker, or one whose seed

@@ -20,7 +20,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // GossipPort is the default port on which workers listen for gossip.

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Interfaces returns this machine's network interfaces in the kernel's order.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/nodename"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // A Listed is a worker that the command has started from a host list.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"busbw/reports/nodename"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // Roles of members.

@@ -16,7 +16,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // memberlistConfig returns memberlist's preset for a LAN or for one machine. Full state exchanges are frequent

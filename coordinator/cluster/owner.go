@@ -6,7 +6,7 @@ import (
 	"os"
 	"syscall"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // CheckWriters returns an error if another user could have written a key or the settings of a worker, and so control it.

@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // An UnreachableError means that a seed has answered, but no worker does at the address that it advertises.

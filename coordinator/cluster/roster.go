@@ -9,8 +9,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"busbw/reports/nodename"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // A roster remembers the latest worker of each host. memberlist does not tell a new member of the dead, so members

@@ -21,8 +21,8 @@ import (
 	"strings"
 	"syscall"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 )
 
 // A Secret is the key that all members of a cluster share. It prints as a placeholder, so that logs and errors

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/nodename"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/record/nodename"
 )
 
 // Names is a set of names that a user gave for nodes.

@@ -15,7 +15,7 @@ import (
 	"reflect"
 	"time"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Fingerprint is the SHA-256 of a member's certificate (DER).

@@ -15,8 +15,8 @@ import (
 	"github.com/goccy/go-yaml/parser"
 	"github.com/goccy/go-yaml/token"
 
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 )
 
 // ErrEmpty is returned for a text that has only whitespace and comments.

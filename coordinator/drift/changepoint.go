@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // SlowInterval is the rounds [From, To) in which a series took Factor times as long as in its fastest period.

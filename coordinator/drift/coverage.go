@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // nodeRounds counts the rounds of a watch in which a node took part. Busy nodes miss rounds.

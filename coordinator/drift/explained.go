@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/stats/straggler"
 )
 
 // A port that is slow at times slows the collectives in some rounds, and its own pair tests in others. Their intervals then do not

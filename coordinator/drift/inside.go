@@ -7,7 +7,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // insideSeries holds each node's time in every round, for the largest collective within the nodes.

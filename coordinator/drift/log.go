@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 

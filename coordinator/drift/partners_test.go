@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A leafFabric is nodes with one port each. Transfers between leaves take twice as long: all, or with ECMP two of five.

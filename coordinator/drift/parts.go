@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // sample is the time per byte of one transfer.

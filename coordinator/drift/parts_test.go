@@ -12,7 +12,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A soak has nodes with two ranks and two rails. Its functions return how many times as long a part takes in a round.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // pathHistory remembers the best path that each node has used in each test. Tests on different paths are never compared, so

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // The pairs of a round can slow each other, as when their ECMP routes collide. So a transfer that lags counts against its ports only

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // Lines returns the report as text: missing nodes, ongoing slowdowns, past ones, then failures.

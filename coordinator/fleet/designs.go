@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -4,10 +4,10 @@ import (
 	"fmt"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 const (

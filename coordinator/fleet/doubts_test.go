@@ -8,8 +8,8 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 )

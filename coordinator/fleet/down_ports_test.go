@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -19,8 +19,8 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

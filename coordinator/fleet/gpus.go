@@ -4,10 +4,10 @@ import (
 	"cmp"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 func isOfGPUCount(f record.Finding) bool {

@@ -3,9 +3,9 @@ package fleet
 import (
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func TestSlowerLinkWarnsUnlessItIsIdleOrHasFailed(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -2,8 +2,8 @@ package fleet
 
 import (
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // savedInventory compares the GPUs that saved output lists with the profile. The list may be an excerpt, or come from a container,

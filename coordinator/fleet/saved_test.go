@@ -7,7 +7,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
 	"busbw/worker/capture"
 )
 

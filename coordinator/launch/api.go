@@ -6,7 +6,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/settings"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // The worker's HTTPS API. All bodies are JSON, and an error is a Refusal.

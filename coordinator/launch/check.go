@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

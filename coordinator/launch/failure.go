@@ -10,10 +10,10 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A Failure is the error that ends a launch: the root cause, and what the other nodes saw.

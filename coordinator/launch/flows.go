@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // Retransmits counts what a node sent and retransmitted on its open TCP connections between two addresses.

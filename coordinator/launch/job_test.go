@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/goldentest"
+	"busbw/reports/testkit/goldentest"
 )
 
 // TestJobScripts runs testdata/job/*.txt. A line that begins with "> " is an input, and the lines below it are the

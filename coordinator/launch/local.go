@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // LocalOptions describes a cluster on this machine.

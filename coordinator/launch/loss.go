@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // TCP finds the rate of a healthy link by overflowing its queue, so loss alone is no fault. The thresholds are our choice.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/settings"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // nccl.conf files extend a spec as they extend NCCL's environment. The user's values win, then the first file and

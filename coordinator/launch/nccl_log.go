@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // NCCL's variables for the levels of its log.

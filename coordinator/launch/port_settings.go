@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"busbw/collectives/ncclenv"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // withPortSettings returns a path with a query, to which it adds the settings that this process gives to its jobs, as far as a

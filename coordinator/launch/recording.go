@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/filetree"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
+	"busbw/reports/store/filetree"
 )
 
 // RecordingHead begins a worker's response to PathRecording. Unless Failed is set, an encoded filetree.Tree follows.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // A remote is a client for the HTTPS API of one worker.

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // A Session is a running launch: one runner per node, and the loop that tracks them. Do and Close may be called

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // NodeState describes a node's current load and anything that may slow it down.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A Suspicion is what an error of a launch says about the node that has the fault.

@@ -15,12 +15,12 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
-	"busbw/reports/guard"
-	"busbw/reports/nodename"
+	"busbw/reports/base/guard"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
+	"busbw/reports/record/nodename"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // AcceptOptions configure an acceptance test.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // A block is the nodes of one group, as ascending indices of a launch's nodes.

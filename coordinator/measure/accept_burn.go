@@ -10,9 +10,9 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // soakBurn follows the compute load on the GPUs through all launches of a soak.

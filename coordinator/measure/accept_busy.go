@@ -7,8 +7,8 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // skipBusy leaves the members out of all later stages whose GPUs another process uses, according to the checks. A test

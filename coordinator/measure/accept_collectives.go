@@ -9,9 +9,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // intraNodeStage measures collectives within each node, on all nodes at once.

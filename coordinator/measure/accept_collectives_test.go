@@ -12,10 +12,10 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
-	"busbw/reports/textfmt"
+	"busbw/reports/testkit/skiptest"
 )
 
 const (

@@ -2,7 +2,7 @@ package measure
 
 import (
 	"busbw/coordinator/settings"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

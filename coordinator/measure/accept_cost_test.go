@@ -13,7 +13,7 @@ import (
 
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

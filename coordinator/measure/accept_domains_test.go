@@ -7,9 +7,9 @@ import (
 
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 func TestHealthyRacksPassOnEachAlgorithm(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // h100Limits returns the limits of the shipped profile, without the hardware that simulated nodes lack.

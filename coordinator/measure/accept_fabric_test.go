@@ -10,10 +10,10 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // onLeavesOfFour returns healthy nodes with one queue pair for each connection, and no pauses.

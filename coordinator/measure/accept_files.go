@@ -10,14 +10,14 @@ import (
 	"strings"
 
 	"busbw/coordinator/accept"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/guard"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
-	"busbw/reports/guard"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // AcceptResult is the result of an acceptance test whose reports are in Dir.

@@ -13,11 +13,11 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 const (

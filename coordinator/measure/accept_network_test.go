@@ -14,15 +14,15 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
+	"busbw/reports/testkit/skiptest"
 )
 
 // networkGBps is the all_gather of healthy trays on 4 × 400 Gb/s. Its limit is 75 % of 200 GB/s, less the latency.

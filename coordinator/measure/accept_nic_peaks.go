@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

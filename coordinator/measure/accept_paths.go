@@ -14,11 +14,11 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A dataPath is an engine and the memory of its buffers. Each needs a launch of its own.

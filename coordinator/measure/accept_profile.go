@@ -11,9 +11,9 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // autoProfileName is the file in which an acceptance saves the profile that it has built.

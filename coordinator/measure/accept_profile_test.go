@@ -14,10 +14,10 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A nodeType is a GPU with a network.

@@ -8,10 +8,10 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 const recheckName = "checks after the load"

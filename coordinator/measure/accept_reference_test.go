@@ -8,9 +8,9 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // Peers can fail a node, but it passes only against a reference.

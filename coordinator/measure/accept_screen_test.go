@@ -9,10 +9,10 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // acceptEdited accepts a delivery whose simulated cluster has been edited.

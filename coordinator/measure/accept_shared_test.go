@@ -12,9 +12,9 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A sharedProblem is a setting or a missed limit that a cluster's first nodes have.

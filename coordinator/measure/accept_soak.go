@@ -14,11 +14,11 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // soakStage alternates collectives and pair tests, with the GPUs under load, until each node has had the time of --soak.

@@ -14,9 +14,9 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A suspension is not load, whether the launch survives it or not.

@@ -15,10 +15,10 @@ import (
 	"busbw/coordinator/fleet"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // checkStage runs the node checks and compares each node's devices with the profile. It returns a

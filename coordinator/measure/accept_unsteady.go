@@ -8,9 +8,9 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/pairs"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // laterLongRounds search for the cause of a slow test that was fast when repeated (our choice).

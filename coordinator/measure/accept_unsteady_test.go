@@ -16,14 +16,14 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A changingFabric connects HGX nodes with transfers whose rate changes over time.

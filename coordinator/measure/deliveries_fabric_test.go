@@ -10,7 +10,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // maxBusyMinutes is the modelled time in which an acceptance beside other traffic should end.

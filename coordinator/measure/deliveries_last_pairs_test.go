@@ -11,7 +11,7 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // lastPairsRows are the deliveries whose verdict depends on a test alone, or on the last pairs.

@@ -18,8 +18,8 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/reports/skiptest"
 	"busbw/reports/stats"
+	"busbw/reports/testkit/skiptest"
 )
 
 var allDeliveries = flag.Bool("deliveries", false, "run TestTableOfDeliveries")

@@ -14,9 +14,9 @@ import (
 	"busbw/coordinator/fleet"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A delivery is nodes with four GPUs and ports each, whose healthy parts differ by up to 2 %.

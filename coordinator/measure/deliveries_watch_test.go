@@ -11,8 +11,8 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 

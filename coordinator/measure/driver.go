@@ -6,7 +6,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

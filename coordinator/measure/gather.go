@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // GossipSettleTime is how long a new member waits until gossip has listed all others. By then it has exchanged the

@@ -5,7 +5,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -21,11 +21,11 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // TestHistoriesOfAccept checks the rules of docs/reference/verdicts.md. What they expect follows from the drawn events and from

@@ -11,9 +11,9 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/fleet"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A blamedPart is a part of a node, or the whole node if part is "".

@@ -16,7 +16,7 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )

@@ -9,7 +9,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

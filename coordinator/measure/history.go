@@ -9,9 +9,9 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
-	"busbw/reports/atomicfile"
-	"busbw/reports/nodename"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
+	"busbw/reports/record/nodename"
 	"busbw/reports/store"
 )
 

@@ -11,10 +11,10 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
-	"busbw/reports/nodename"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
+	"busbw/reports/record/nodename"
 )
 
 // launcher runs launches on a cluster, one at a time.

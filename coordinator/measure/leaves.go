@@ -8,9 +8,9 @@ import (
 	"strings"
 	"unicode"
 
-	"busbw/reports/nodename"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
+	"busbw/reports/record/nodename"
 )
 
 // Leaves maps nodes to their leaf switches.

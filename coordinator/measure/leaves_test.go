@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/nodename"
+	"busbw/reports/record/nodename"
 )
 
 // Names may lack the domain, and a note lists those that match no node.

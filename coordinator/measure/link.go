@@ -10,10 +10,10 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/nodename"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // LinkOptions configure busbw link.

@@ -12,9 +12,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // dropLargePackets makes each test of more than 1 KiB with a bad node fail after a minute. The healthy end reports it.

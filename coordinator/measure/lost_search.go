@@ -6,8 +6,8 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 const (

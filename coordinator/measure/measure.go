@@ -17,8 +17,8 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/filetree"
 	"busbw/reports/record"
+	"busbw/reports/store/filetree"
 )
 
 // Cluster is the set of workers to measure on: a *launch.Client, or a *simcluster.Cluster in tests.

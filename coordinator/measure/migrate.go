@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // migrate restates a valid manifest of an earlier release in today's terms.

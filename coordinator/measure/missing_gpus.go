@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // missingGPUs returns an incident for each node that has fewer GPUs than a profile, which may be nil. It counts those of the machine,

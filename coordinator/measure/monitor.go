@@ -10,11 +10,11 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
-	"busbw/reports/nodename"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
+	"busbw/reports/record/nodename"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // driftMonitor analyzes a measurement that is repeated for hours and prints changes as they appear.

@@ -14,8 +14,8 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // typedCluster is a cluster whose nodes were listed under other names than their own.

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // noteLosses remembers the packet loss of a launch that has ended, once for each node or link. A lossy node explains its links.

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 )
 

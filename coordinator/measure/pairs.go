@@ -14,8 +14,8 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // PairTests configure the pair tests of busbw pairs and busbw accept.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // progress prints the header and the progress of a run.

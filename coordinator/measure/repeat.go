@@ -11,9 +11,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // repeater measures the cases of a run in rounds (--soak). With three or more nodes, each round ends with a short

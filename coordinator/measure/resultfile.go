@@ -14,11 +14,11 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // StoredFile describes a results file that was written.

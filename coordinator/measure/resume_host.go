@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"busbw/coordinator/bench"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A hostChange is a run or sweep on one node that resumes under another host name, as in a new container. The node keeps its

@@ -14,11 +14,11 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
+	"busbw/reports/testkit/skiptest"
 )
 
 // simulatedInvocation stands for the flags of a test's options. A suggested command must repeat them.

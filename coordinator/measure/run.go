@@ -15,10 +15,10 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // RunOptions configure busbw run.

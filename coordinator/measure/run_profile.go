@@ -11,10 +11,10 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // Freedom says what a profile may choose for a run to which none of its limits would apply: all that the user has left open.

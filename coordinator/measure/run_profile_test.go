@@ -12,8 +12,8 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // isSeries reports whether the run measures several node counts.

@@ -10,8 +10,8 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func newSeries(t *testing.T, launches int, counts ...int) RunOptions {

@@ -15,7 +15,7 @@ import (
 	"busbw/coordinator/fleet"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // SelftestOptions configure busbw selftest.

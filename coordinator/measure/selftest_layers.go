@@ -12,9 +12,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A layer is one line of a selftest. It runs ordinary cases, with the later layers switched off.

@@ -11,9 +11,9 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textfmt"
 )
 
 // tryNCCL runs NCCL without any workaround, so that it is a control for busbw's own layers. If it fails, it runs again

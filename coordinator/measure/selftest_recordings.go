@@ -8,7 +8,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -12,7 +12,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )

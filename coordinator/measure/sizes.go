@@ -7,8 +7,8 @@ import (
 
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // fitsEveryGPU is the largest default size of busbw run. Up to it, the nodes are not asked for their memory.

@@ -10,10 +10,10 @@ import (
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // slottedNodes have an L40S for each NIC of 400 Gb/s. The NICs are in PCIe 5 slots.

@@ -10,9 +10,9 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func splitOptions(t *testing.T, rule string) RunOptions {

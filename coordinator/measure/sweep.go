@@ -14,12 +14,12 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // SweepOptions configure busbw sweep.

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"busbw/coordinator/settings"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/record"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // confirmation returns the sweep of two variants that measures t.Advice, and their directory. That is named after the advice, which

@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"busbw/coordinator/settings"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/record"
+	jobs "busbw/reports/record/workload"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
-	jobs "busbw/reports/workload"
 )
 
 // Manifest is the content of sweep.json, from which a sweep can be resumed. Launches are numbered in the order in

@@ -7,8 +7,8 @@ import (
 
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // AutoEngine describes a sweep whose nodes decide its engine.

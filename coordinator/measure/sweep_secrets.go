@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"busbw/coordinator/settings"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A sweep's directory gets shared, so its manifest lacks the secrets of the baseline. A resumed sweep takes them from its environment.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"busbw/coordinator/bench"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A job has several operations and groups, and a setting may suit only some: NCCL fails all_gather with NCCL_ALGO=Tree, and a group

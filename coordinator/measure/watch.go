@@ -13,9 +13,9 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // WatchOptions configure busbw watch.

@@ -11,7 +11,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )

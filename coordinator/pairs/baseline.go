@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // A Baseline holds what a pair test has measured one way, to find out whether anything has become slower since.

@@ -3,9 +3,9 @@ package pairs
 import (
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // roundTest holds the samples of one test, which were measured at the same time.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // grouping divides the nodes into groups, each with one uplink per rail. Capacities are in ports: 2 means that an

@@ -3,9 +3,9 @@ package pairs
 import (
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // A course is how a unit has fared over time. Its lists hold no more than minWitnesses nodes.

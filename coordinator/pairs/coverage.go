@@ -1,8 +1,8 @@
 package pairs
 
 import (
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Untested names the ports and directions that measured nodes lack, although the rest of the table has them.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // groupLeaves returns the leaf switches of group g, if they are known and hold no other group.

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A withholding names nodes whose tests were unfair or incomplete.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // judgeHostCopies judges copies between host memory and each GPU. There are no pairs of GPUs, so each GPU is

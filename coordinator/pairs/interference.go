@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/stats/straggler"
 )
 
 // maxRepeatedRounds bounds the rounds that are repeated (our choice). Slow uplinks can slow every round.

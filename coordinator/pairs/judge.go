@@ -6,10 +6,10 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports/guard"
+	"busbw/reports/base/guard"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Judge finds the slow parts of a table. It returns a panic in the analysis as an error, so that the caller does

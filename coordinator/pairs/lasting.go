@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // SharedSlowdownRemedy is what to do if many pairs become slow.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func TestLossThatBeginsInTheLongRounds(t *testing.T) {

@@ -3,11 +3,11 @@ package pairs
 import (
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // WithFindingsOf returns r with what a later test of its nodes has found. Each part keeps the worse of its two verdicts.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // A port behind a slow uplink is slow with every partner on another leaf, and the rounds need not give it one on its own. Only such

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // Limits are the absolute bandwidths that every pair must reach.

@@ -3,8 +3,8 @@ package pairs
 import (
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // onsetShare is the share of a port's earlier bandwidth below which it has slowed down (our choice). It is far outside the noise

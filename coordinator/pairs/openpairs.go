@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // OpenPairs describes the pairs that are below the threshold for a port, but that no culprit explains: one

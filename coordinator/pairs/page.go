@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // maxInSummary is the number of culprits that the heading of a matrix names.

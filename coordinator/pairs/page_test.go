@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // sixNodes returns all pairs of six nodes at 49 GB/s, and those of gpu-04 at slow GB/s.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
 )
 

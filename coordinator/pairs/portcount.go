@@ -3,9 +3,9 @@ package pairs
 import (
 	"fmt"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // adoptPorts keeps what a test says about the nodes' ports.

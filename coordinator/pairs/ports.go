@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // flagPorts flags slow nodes and NICs.

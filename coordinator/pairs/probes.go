@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Probe is a proposed measurement.

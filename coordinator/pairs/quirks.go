@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // This file holds exceptions that each serve one kind of saved input. Do not add more unless a tool's normal output

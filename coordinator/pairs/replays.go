@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/stats/straggler"
 )
 
 // A trial needs a control that stays fast, so it cannot show a loss of an uplink, of all pairs, or of the only pair. So a replay follows

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // The subject is what a finding blames; the remedy must send its reader to that part.

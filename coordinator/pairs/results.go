@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // ErrNoPairs means that the results contain no pair tests.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // expectDisjointPairs checks that no node is in two pairs of a round.

@@ -5,8 +5,8 @@ import (
 	"iter"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // SlotLimits replace the bandwidths of Limits for the ports of a NIC whose PCIe slot is built for another rate.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // Among three or four nodes, one node takes part in half of the pairs or more. If it is slow, a median or a robust

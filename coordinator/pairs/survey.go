@@ -4,9 +4,9 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // MeasureFunc tests disjoint pairs of nodes at once, on every rail, and adds the samples to the table. For OneWay it

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Bounds on the tests for other traffic.

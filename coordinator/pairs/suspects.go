@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/stats/straggler"
 )
 
 // The statistics of this file choose who gets a trial. They fail no port. All numbers are our choice.

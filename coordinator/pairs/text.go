@@ -8,11 +8,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // The most nodes that fit on a screen, as a matrix of numbers and as a heat map.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A timedFabric measures rounds as package bench does. A usual test takes 0.1 s, and a long one 1 s by default.

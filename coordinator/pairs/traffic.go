@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // Other traffic on the uplinks leaves each port fast within its leaf. Pairs across leaves are slow even alone, unlike those that share

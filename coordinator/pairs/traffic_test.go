@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 func acrossLeavesOf(size int) func(Sample) bool {

@@ -7,11 +7,11 @@ import (
 	"math"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // In a trial, only two pairs of ports run in the whole fabric: the suspect's, and a control. A link that they share slows both, and

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func TestSignTest(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // A timedLeaves has pairs across its leaves that share uplinks, or else collide at random for as long as they are connected.

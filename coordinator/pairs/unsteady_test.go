@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func TestSlowAtTimes(t *testing.T) {

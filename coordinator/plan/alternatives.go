@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
 )
 
 // An Alternative is a table of the measurements that a plan does not extend, because its hardware, settings or placement differ.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 const loopbackWarning = "the results came from loopback: all their nodes were one machine, so the predictions say nothing about " +

@@ -8,7 +8,7 @@ import (
 
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/coordinator/profile"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // lineRates returns the system whose LeastTime bounds the cluster. A rate that is not stated bounds nothing.

@@ -11,8 +11,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/schedule"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
 	"busbw/reports/stats"
 )
 

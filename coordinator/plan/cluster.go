@@ -11,8 +11,8 @@ import (
 
 	"busbw/coordinator/document"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/base/textio"
 	"busbw/reports/hardware"
-	"busbw/reports/textio"
 )
 
 // Cluster describes a cluster of identical nodes. A Range is written as one number, or as [low, high] if it is

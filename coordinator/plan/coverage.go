@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // machineOf returns the nodes that one group of a measurement ran on, with the paths of m. It is nil if they differ from each other.

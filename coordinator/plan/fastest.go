@@ -9,7 +9,7 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/collectives/sim"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // scalableAlgorithms returns the algorithms of op that do not flood the network by sending n times the bytes or

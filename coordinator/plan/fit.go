@@ -8,7 +8,7 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/collectives/sim"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // point is one measurement whose time depends on a single path.

@@ -8,12 +8,12 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // Metric is what the cells of a grid show.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // pairTests is what the pair tests of an acceptance, or of busbw pairs, say about the network. Its ranges are the

@@ -6,8 +6,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Machine is a cluster with models of its paths.

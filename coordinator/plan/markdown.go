@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports/fmtutil"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // writeMarkdown writes the default output in GitHub's Markdown.

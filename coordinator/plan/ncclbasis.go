@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/textfmt"
 )
 
 // The labels of a fit's constants.

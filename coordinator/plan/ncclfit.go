@@ -9,11 +9,11 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // ncclFit is the model of NCCL with its rates and latencies fitted to a cluster's own measurements.

@@ -9,9 +9,9 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
 	"busbw/coordinator/profile"
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // alpsMicroseconds returns published times of all_reduce by number of nodes, each with four GH200 on Slingshot. The

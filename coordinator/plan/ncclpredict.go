@@ -8,9 +8,9 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // measuredRun is the points of one operation and number of nodes, sorted by size.

@@ -7,8 +7,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
-	"busbw/reports/sliceutil"
 )
 
 // link is one of the two rates of a fit. Its value is the index in a vector.

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
-	"busbw/reports/sliceutil"
 )
 
 // A rival is another cluster that explains the measurements as well as the fitted one. On two nodes, a tree sends about half of

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"busbw/coordinator/plan/ncclmodel"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // A run that ends while its bandwidth still rises gives only a lower bound on the rate of its links.

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/textfmt"
 )
 
 // minFittedShare is the share of a measured time that a link must take for its rate to count as fitted.

@@ -8,8 +8,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
 	"busbw/reports/stats"
+	"busbw/reports/testkit/skiptest"
 )
 
 // With only small sizes, the rate is called unknown and no link is the bottleneck. The range then holds the true time, and the

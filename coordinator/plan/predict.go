@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
 )
 
 // Prediction is the predicted time of one operation, size and number of nodes.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // rails returns, for each NIC of an NVLink domain, the first rank on it. The native engine's rings and trees have a

@@ -6,8 +6,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/recordtest"
+	"busbw/reports/testkit/skiptest"
 )
 
 const hgxDescription = "nodes: 4\ngpus_per_node: 8\nnvlink: {gb_per_s: 450}\nnic: {gb_per_s: 50}\n"

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/terminal"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // Output says how a report is written.

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 )
 
 func allReduceOn(c *Cluster, nodes ...int) *Request {

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // overlappedSeries returns logs of a rooted operation, in which a small size takes 5 µs on any number of nodes.

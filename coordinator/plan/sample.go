@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A sample is the part of the measurements that a plan extends: one table of package scaling, and those with the same setup.

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/skiptest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/skiptest"
 )
 
 // loggedSeries returns both placements of a run on each count, at about gbps. The run's name is that of its file.

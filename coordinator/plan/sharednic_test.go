@@ -8,7 +8,7 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/collectives/sim"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // wiredNodes are nodes whose ranks share NICs of 1.2 GB/s. version is that of their schedules.

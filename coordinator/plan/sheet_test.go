@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func writeEightTrays(t *testing.T, format string) (*Report, string) {

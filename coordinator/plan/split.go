@@ -7,8 +7,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan/ncclmodel"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // grouping is the groups into which a rule cuts a job. The zero value is a job that is not split.

@@ -6,9 +6,9 @@ import (
 	"io"
 	"time"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // Step is a training step: a computation, and Buckets consecutive collectives with Bytes in total.

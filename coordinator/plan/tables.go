@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // writeDetail writes a row for each case, after the basis and the fits of the designs.

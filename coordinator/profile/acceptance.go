@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // An Acceptance is what an acceptance has measured, as far as the limits of its profile are about that.

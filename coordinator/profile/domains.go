@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textfmt"
 )
 
 // domainSizes returns how many of the nodes are in each NVLink domain. It returns nil if no node reports one.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // giveAll is the remedy if a profile counts devices that are hidden.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

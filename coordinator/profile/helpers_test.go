@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

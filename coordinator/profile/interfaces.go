@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -13,12 +13,12 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // Learn derives a profile from the results of healthy nodes. Each limit is the median of the measurements that it

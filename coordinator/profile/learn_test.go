@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

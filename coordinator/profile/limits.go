@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Got and Remedy of a finding in the warning band of its limit.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/rdma/naming"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

@@ -3,8 +3,8 @@ package profile
 import (
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // BeyondMemory describes the limits that would have judged the results, had their run not lowered its sizes to fit the GPUs.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 

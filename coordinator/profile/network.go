@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Values of record.Network.Link and NICs.Fabric for AWS's Elastic Fabric Adapter, of which the kernel knows no link layer.

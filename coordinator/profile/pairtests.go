@@ -7,9 +7,9 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // BesidePairs returns the findings of the limits on pairs and devices that neither the bandwidths of a pair test nor its device

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 

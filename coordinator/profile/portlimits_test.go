@@ -3,8 +3,8 @@ package profile
 import (
 	"testing"
 
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A Shape is a collective on some nodes of a profile.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

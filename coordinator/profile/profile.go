@@ -17,11 +17,11 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/document"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // maxLimits is the largest number of limits in a profile.

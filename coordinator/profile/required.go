@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Collective is a measurement that the limits of a profile need.

@@ -12,10 +12,10 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/document"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Share states a limit in percent of a line rate. Of several, the lowest product counts.

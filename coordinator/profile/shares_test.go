@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

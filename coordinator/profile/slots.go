@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // unequalSlots returns the slot that each data NIC has on most nodes, or nil if those are alike, or if none limits its ports.

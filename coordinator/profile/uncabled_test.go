@@ -8,7 +8,7 @@ import (
 	"testing"
 	"unicode"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

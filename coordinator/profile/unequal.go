@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 

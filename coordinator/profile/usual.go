@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // Usual is the largest size of a test within one node, beside what such hardware usually reaches. What is unknown is zero.

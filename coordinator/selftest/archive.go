@@ -13,10 +13,10 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // name returns the name of the archive's directory.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports/filetree"
+	"busbw/reports/store/filetree"
 )
 
 // The archive's own files in the directory of a node.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"busbw/reports/filetree"
+	"busbw/reports/store/filetree"
 )
 
 func treeOf(t *testing.T, name, text string) *filetree.Tree {

@@ -6,7 +6,7 @@ import (
 	"path"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/record"
 )
 

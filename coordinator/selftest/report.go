@@ -9,8 +9,8 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/filetree"
 	"busbw/reports/record"
+	"busbw/reports/store/filetree"
 )
 
 // Layer is a part of the data path that can fail by itself.

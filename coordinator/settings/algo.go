@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // nativeAlgos maps NCCL's algorithm names to the native engine's. Those in ncclOnlyAlgos need hardware or protocols

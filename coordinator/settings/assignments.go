@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Assignments returns what a shell command must begin with to get this process's NCCL and its variables. It omits secrets.

@@ -7,8 +7,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 
 	"busbw/coordinator/document"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 )
 
 var (

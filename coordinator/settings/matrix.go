@@ -13,11 +13,11 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/document"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // Limits on a matrix, which is untrusted input.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Names of the settings of a sweep that are options of a run, not variables.

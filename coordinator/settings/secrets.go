@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // maxSwitchBytes is the length of "false". So short a value is a switch or a number, as in OFI_NCCL_MR_KEY_SIZE=4.

@@ -9,8 +9,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Help describes each supported variable in lines of at most width columns.

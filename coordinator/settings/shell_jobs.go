@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // A command is a program that a script starts, and the settings in its environment.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // A scriptWriter writes random scripts that use only builtins. In them, @ stands for NCCL_.

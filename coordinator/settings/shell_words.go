@@ -8,7 +8,7 @@ import (
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // Limits on expansions.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Resources are the CPUs and GPUs of a node, or those that a task may use.

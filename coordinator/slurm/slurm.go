@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // JoinTimeout is how long the other tasks of a step wait for the first, at the start and during an outage.

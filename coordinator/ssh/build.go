@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 //go:embed bootstrap.sh

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"busbw/coordinator/settings"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // connectionName is where sshd states the client's address and port, and then its own.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/nodename"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // A Cause is a kind of reason for which a host has no worker.

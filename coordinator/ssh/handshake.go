@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // A handshake leads one connection from its login to a worker that listens.

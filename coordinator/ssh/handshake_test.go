@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 func TestMain(m *testing.M) {

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/cluster"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // MaxHosts limits the hosts of a command. Each costs this machine an ssh process.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 func validLists() map[string][]Host {

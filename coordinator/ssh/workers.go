@@ -16,10 +16,10 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/nodename"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record/cmdline"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // Options configure Start.

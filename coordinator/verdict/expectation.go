@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 const (

@@ -5,11 +5,11 @@ import (
 
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // A FileVerdict is the verdict on stored results, reports and logs.

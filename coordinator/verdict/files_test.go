@@ -12,11 +12,11 @@ import (
 
 	"busbw/coordinator/profile"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // A storedFile is one input of a report.

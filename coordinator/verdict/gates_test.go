@@ -11,13 +11,13 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // The exit statuses of a conclusion.

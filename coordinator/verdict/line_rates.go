@@ -9,9 +9,9 @@ import (
 	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
 )
 
 // setStatedLineRates gives tests between nodes that have no hardware limit the line rate of --network, so that

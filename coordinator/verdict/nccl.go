@@ -5,15 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // PeerSweepFlags make a sweep try peer access at any distance. By default, NCCL avoids it across some CPUs (src/graph/paths.cc).

@@ -11,12 +11,12 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/nodename"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // PairJudge judges pair tests by the flags of busbw pairs.

@@ -5,10 +5,10 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // mainTestOf returns the index of the table that has judged the ports, if t holds the few rounds on NCCL with which the same

@@ -7,10 +7,10 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // pairGaps is what a pair test was asked to judge, and did not.

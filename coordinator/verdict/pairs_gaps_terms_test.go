@@ -8,10 +8,10 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // loopbackOf returns the loopback test of a port of node a, in the run of pairTest("r", …).

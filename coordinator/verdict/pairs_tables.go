@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // maxNamedOutcomes bounds the first line of a conclusion about several tables.

@@ -6,10 +6,10 @@ import (
 
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Limits are results that a profile has judged. The zero value stands for no profile.

@@ -4,10 +4,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/measure"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // ofResults is the conclusion that all commands draw from measurements, live or stored. ends is zero unless they come

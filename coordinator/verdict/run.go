@@ -10,12 +10,12 @@ import (
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A Run is what the conclusion of busbw run needs from its command line.

@@ -9,10 +9,10 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // maxListed is the number of files or sizes that a suggested command lists.

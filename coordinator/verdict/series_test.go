@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // onFirstNodes returns an all_reduce of a series on nodes of 8 ranks.

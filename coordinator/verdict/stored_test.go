@@ -12,13 +12,13 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/store"
-	"busbw/reports/textio"
+	"busbw/reports/testkit/recordtest"
 )
 
 // acceptanceDir returns the results file of an acceptance with a verdict.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs/parse"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // Nodes that are all slow alike pass a comparison with each other, so the conclusion must say that it was only that.

@@ -7,9 +7,9 @@ import (
 
 	"busbw/coordinator/drift"
 	"busbw/coordinator/measure"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Changes lists the changes over time of one measurement, if they are too many for its conclusion.

@@ -7,10 +7,10 @@ import (
 
 	"busbw/coordinator/plan"
 	"busbw/coordinator/profile"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // nextWithoutNVLS is what remains of profile.NVLSRemedy once a log shows that NCCL chose rings.

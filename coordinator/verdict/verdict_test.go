@@ -13,12 +13,12 @@ import (
 	"busbw/coordinator/pairs/parse"
 	"busbw/coordinator/profile"
 	"busbw/reports"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/textio"
+	"busbw/reports/testkit/recordtest"
 )
 
 // intraRun returns a run of one H100 node that reaches busbw GB/s. The limit of its profile is 345.

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // MissingWorkers returns a failure if there are fewer workers than --nodes, or else one for each node of --nodelist

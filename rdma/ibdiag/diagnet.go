@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // Severity is the tag of a line of ibdiagnet.

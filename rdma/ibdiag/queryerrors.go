@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // AllPorts is the port of the row in which ibqueryerrors sums the counters of a switch.

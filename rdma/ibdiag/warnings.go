@@ -4,7 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // Warnings are what the tools print on standard error about devices that do not answer.

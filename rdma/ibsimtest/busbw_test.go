@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 )
 
 func TestMain(m *testing.M) {

@@ -14,8 +14,8 @@ import (
 	"sync"
 	"testing"
 
-	"busbw/reports/hosttest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // need skips the test if the laboratory cannot run here. In CI it fails instead.

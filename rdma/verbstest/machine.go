@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"testing"
 
-	"busbw/rdma/naming"
-	"busbw/reports/skiptest"
+	"busbw/reports/hardware/naming"
+	"busbw/reports/testkit/skiptest"
 )
 
 // Port is an RDMA device with one port.

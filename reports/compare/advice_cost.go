@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // entryIn returns what a job that follows the advice runs in a band. a may be nil.

@@ -3,10 +3,10 @@ package compare
 import (
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/sizerange"
 )
 
 // A variable holds for every size, and what wins at one end of the curve can lose badly at the other.

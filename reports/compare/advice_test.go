@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // choosing makes a record one on NCCL, with what its log shows.

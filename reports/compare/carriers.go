@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textfmt"
 )
 
 // The values of carriers that a lesser one does not prove.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // wireSlack allows for rounding when a bandwidth is compared with a line rate.

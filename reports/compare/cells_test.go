@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // listed joins values by spaces. It rounds numbers to four decimals, and writes - for what is absent.

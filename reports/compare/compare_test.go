@@ -15,9 +15,9 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/reports/conclusion"
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/goldentest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // simulatedRun returns run id with n launches of one case, at the given mean time with 1 % noise.

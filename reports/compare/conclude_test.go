@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // once returns a side of one launch at two sizes, with these speeds.

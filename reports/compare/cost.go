@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strconv"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // SettingCost is what a setting takes from a job. Memory and start-up time are medians over the launches, for the

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // costing gives a trial its cost. Only its last size has all of the memory.

@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // crashes counts the launches of one operation on one side.

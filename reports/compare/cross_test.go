@@ -8,7 +8,7 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // A busbw of scope cross is an eighth of what nccl-tests prints for the same nodes, so a reader must learn what it is per.

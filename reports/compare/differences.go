@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Differ is one dimension in which the sides differ.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestEachDimensionIsADifference(t *testing.T) {

@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/sizerange"
 )
 
 // A doubt keeps a comparison without regressions from passing its gate.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/stats/sizerange"
 )
 
 // A lead says which sides are the fastest in a range of sizes.

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // ErrLost means that a variant has no case in common with the baseline because it crashed or was cut off.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 // A GateCase is the verdict of --fail-if on one variant in one row. CI servers follow it by Variant, Test and Size, so these depend

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // curveOf returns one launch on eight ranks. points has pairs of a size and its time in µs.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Each night adds its launches to a directory of earlier results, so a loss that lasts or creeps would become the baseline.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // A nightly is a directory of results, to which each night adds a file with one run of eight launches.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/nodename"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // notRecorded is the value of a side whose files lack an item of the inventory.

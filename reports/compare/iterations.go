@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // The start and the end of a batch take about as long as two small collectives. If only the ends are timed, the mean of

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // A difference counts only if it is significant, and its whole interval lies beyond the margin.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // notLogged is the value of a side whose log does not show a fact.

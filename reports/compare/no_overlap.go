@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // noOverlapError returns the error of a comparison without rows.

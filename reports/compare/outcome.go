@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
+	"busbw/reports/stats/sizerange"
 )
 
 // An outcome is how a variant compares with the baseline over all rows.

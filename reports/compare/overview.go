@@ -3,8 +3,8 @@ package compare
 import (
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/textfmt"
 )
 
 // Overview is what the page of a comparison or a sweep shows. Its texts are sanitized.

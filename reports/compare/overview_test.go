@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // chartsOf lists the speeds and the changes of a section.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/stats/sizerange"
 )
 
 // maxOtherCurves is the number of curves, beside the headline's, whose changes a conclusion states for a variant.

@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/stats/sizerange"
 )
 
 // rankingTexts concludes on several variants: the winners or the tie, a heading, and one row for each side, the fastest first.

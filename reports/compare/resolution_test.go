@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // simulatedSweeps is -simulations from 1000 on, which the documentation quotes, and a tenth of it below.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A run is what one test of nccl-tests or one busbw run planned and measured.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A log of nccl-tests and the run that reproduces it describe one test in different terms. The functions here change a record

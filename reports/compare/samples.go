@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 

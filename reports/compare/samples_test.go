@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 func sampleOf(r *record.Result) *Sample { return new(newSample(r)) }

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/nodename"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
+	"busbw/reports/record/nodename"
 )
 
 // ChangeText formats a change of speed as the tables of a comparison do.

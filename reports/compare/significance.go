@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // significanceLevel is the accepted probability of a false positive, over all rows of a comparison together.

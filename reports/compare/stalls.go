@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Launches are shown and ranked by their medians, but a job pays for every iteration. So the launches' means take the

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // stallingTo gives a record ten iterations with its median, and a mean that is longer by a factor.

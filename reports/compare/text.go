@@ -12,12 +12,12 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 func compareFormats() fmtutil.FormatList[*Comparison] {

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // alignJobs makes the records of a job comparable with tests. A job has its own sizes, types and communicators. So

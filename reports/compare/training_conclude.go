@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // jobText describes a variant in a comparison with a training job. It leads with the mean change, because the sizes are those

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // Of 300 nodes, n7 was as slow in its test as in the job, n200 is slow in the job only, and n299 was not tested.

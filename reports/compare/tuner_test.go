@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // tunerTrial returns launches of four sizes on 2 nodes, which are half as fast again at the sizes in faster.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Trial is one setting of a sweep, with the records of its launches.

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
+	"busbw/reports/stats/sizerange"
 )
 
 // bandEnds are the largest sizes of the latency-bound and the intermediate band. Larger sizes are bandwidth-bound.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // Two settings alternate, and the second is twice as fast. The launches are listed from the last to the first.

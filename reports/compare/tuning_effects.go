@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // inspectSetting finds the effects of setting i, and whether it is disqualified.

@@ -3,8 +3,8 @@ package compare
 import (
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/textfmt"
 )
 
 // unjudged names the settings and sizes that the sweep did not compare. A disqualified setting has been judged.

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // comparison returns the sweep size by size, with a side for each setting. A size within a range was not tested, so it has

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
+	"busbw/reports/testkit/recordtest"
 )
 
 // equalTrials returns settings that differ only by noise, far above the margin, in their medians and in their means.

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/goldentest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // trial returns n launches at one size of each band, with 1 % noise. speed is relative to the baseline, by size.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // judge tests every setting in every band against the baseline, and picks the winners. Holm's correction covers all

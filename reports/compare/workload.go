@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Workload is the part of a Tuning that only a sweep of a job's logged calls has. Its settings are ranked by calls × time.

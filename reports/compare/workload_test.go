@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // A jobCase is a case of a made-up job, with the time of a call in ms for each setting.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Acceptance is the verdict of busbw accept on a set of nodes.

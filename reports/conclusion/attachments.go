@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"busbw/reports/record"
-	"busbw/reports/straggler"
-	"busbw/reports/workload"
+	"busbw/reports/record/workload"
+	"busbw/reports/stats/straggler"
 )
 
 // Attachments are the findings, topologies and verdicts that a report shows next to its results.

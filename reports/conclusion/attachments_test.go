@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 func TestAnyAttachmentIsShown(t *testing.T) {

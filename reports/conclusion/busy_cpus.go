@@ -3,10 +3,10 @@ package conclusion
 import (
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // BusyCPURemedy is what to do if preemption has kept ports from being timed.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // Conclusion is the summary that ends the output of a command and begins every report. Each field is one line of

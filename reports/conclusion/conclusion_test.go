@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // Empty fields have no line, and untrusted text cannot add one.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sizerange"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/sizerange"
 )
 
 // algorithmMargin is the smallest change of speed that counts between algorithms. It equals the default of compare's --margin.

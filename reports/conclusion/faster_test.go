@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // algorithmRun returns six launches with these times at two small sizes, a medium one, and up to five large ones.

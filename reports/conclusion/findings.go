@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/findingmerge"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // FindingGroup is a finding and all nodes that have it.

@@ -3,9 +3,9 @@ package conclusion
 import (
 	"fmt"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // GPUProcesses names the processes of some gpu-processes findings, or returns "".

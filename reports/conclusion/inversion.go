@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/curve"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/curve"
 )
 
 // inversion is a size at which NCCL takes much longer than at the next larger one.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestASizeThatTakesLongerThanTheNext(t *testing.T) {

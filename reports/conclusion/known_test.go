@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // allReduceAt returns a validated all_reduce of eight ranks, whose busbw is 1.75 times its algbw.

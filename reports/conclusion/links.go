@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // fromLinkTests summarizes link tests: the bandwidth at the largest size, the latency at the smallest, and any

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )

@@ -3,9 +3,9 @@ package conclusion
 import (
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // PeerSettings says which settings the checks have ruled out as the cause of bad peer-to-peer traffic.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Next steps to which a command adds its own flags.

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"busbw/reports/curve"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/curve"
 )
 
 // IsSeries reports whether the results are runs or logs that have measured an operation on several node counts.

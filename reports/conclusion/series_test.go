@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // seriesAt returns one run with an all_reduce of 1 GiB on 1, 2, 4 … nodes of 8 ranks.

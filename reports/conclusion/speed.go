@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 const (

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // dipShare is the share of the slower end of a series below which a count between the ends is named too. The rest may be noise.

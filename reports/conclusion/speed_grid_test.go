@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/textfmt"
+	"busbw/reports/testkit/recordtest"
 )
 
 // loggedTest returns both placements of a test from 256 MiB to largest. Out of place, it reaches gbps at 1 GiB and more above.

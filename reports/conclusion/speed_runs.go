@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/curve"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/curve"
 )
 
 // Limits of the speed line of several runs.

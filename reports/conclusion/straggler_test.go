@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/textfmt"
+	"busbw/reports/testkit/recordtest"
 )
 
 // A node is a straggler only if it is slow on its own. In a collective between nodes all wait for the slowest, so

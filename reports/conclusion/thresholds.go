@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // IsSoakProbe reports whether r is one of the short pair tests of run --soak. They locate a slowdown, and no limit is for them.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestMergedFindingsCountOnce(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Settings that narrow down wrong data on NCCL, and what a test with each shows. LL128 relies on stores of 128 bytes arriving whole,

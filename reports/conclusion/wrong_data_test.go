@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestWrongDataBetweenNodesLeadsToLL128(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/findingid"
 )
 
 // CUDAError is an error code of CUDA, as busbw explains it in its own runs and in logs.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 )
 
 func TestLogsAndCodesGiveTheSameCUDAError(t *testing.T) {

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/parser"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A Checker receives the text of a log, and finds in it what busbw check --from does.

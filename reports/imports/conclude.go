@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/parser"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Ends summarizes how the runs of one or more texts ended, which their records alone do not show.

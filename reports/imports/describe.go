@@ -7,10 +7,10 @@ import (
 	"strings"
 	"unicode"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // Bad reports whether a run failed, hung or found wrong data, or the ranks did not form one communicator.

@@ -7,14 +7,14 @@ import (
 	"slices"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/findingid"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports/inspector"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // firstRankLabel matches the label of rank 0, the only process that prints in a correct launch.

@@ -3,7 +3,7 @@
 //
 // This package detects the format, separates the processes of a log, and draws conclusions. Each tool has a parser in
 // a subpackage: nccltests, perftest, osu, gloo, inspector and tables. To add a tool, implement [parser.Reader] and add
-// a row to readers.go. Encodings are handled by reports/textio, and launchers' prefixes by reports/lineprefix.
+// a row to readers.go. Encodings are handled by reports/base/textio, and launchers' prefixes by reports/imports/lineprefix.
 //
 // A log is read by these rules:
 //   - Tests may follow each other, be interleaved, or stand side by side with a bar between them.
@@ -18,18 +18,18 @@ import (
 	"fmt"
 	"io"
 
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports/inspector"
+	"busbw/reports/imports/lineprefix"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
-	"busbw/reports/lineprefix"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
+	"busbw/reports/record/workload"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
-	"busbw/reports/workload"
 )
 
 // Text is what a log contains, apart from its records.

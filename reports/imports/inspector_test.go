@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/compare"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // dump returns what NCCL Inspector writes for one rank of a job in which the rank late arrives last.

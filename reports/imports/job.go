@@ -4,12 +4,12 @@ import (
 	"io"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // Job is what busbw import concludes about the job in a log. busbw check takes it from here, so that both agree.

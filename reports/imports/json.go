@@ -5,12 +5,12 @@ import (
 	"errors"
 	"io"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/imports/inspector"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/perftest"
 	"busbw/reports/imports/token"
-	"busbw/reports/textio"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // A kernel log can be far longer than the job's log that it is saved with, and none of the parsers reads its messages.

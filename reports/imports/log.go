@@ -7,15 +7,15 @@ import (
 	"io"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
+	"busbw/reports/imports/lineprefix"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/perftest"
 	"busbw/reports/imports/tables"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/lineprefix"
-	"busbw/reports/nccllog"
-	"busbw/reports/textio"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/render"
+	"busbw/reports/testkit/recordtest"
 )
 
 // ownRun returns a run of --as all_reduce_perf with two sizes, after change.

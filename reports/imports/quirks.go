@@ -3,9 +3,9 @@ package imports
 import (
 	"bytes"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/imports/perftest"
 	"busbw/reports/imports/token"
-	"busbw/reports/textio"
 )
 
 // This file undoes what people and their scripts do to a log before they pass it on. Each function serves one odd kind

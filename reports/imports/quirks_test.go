@@ -8,9 +8,9 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/compare"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // Each damaged or edited log gives the expected summary and verdict.

@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"busbw/reports/compare"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/store"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // stallingRun returns eight launches, in which each tenth iteration takes stall times as long. The first size has two records in each.

@@ -7,7 +7,7 @@ import (
 
 	"busbw/reports/compare"
 	"busbw/reports/imports"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 )
 

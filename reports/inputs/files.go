@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"busbw/reports/sliceutil"
-	"busbw/reports/textio"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 )
 
 // maxFiles bounds the files that one directory stands for, except its results files.

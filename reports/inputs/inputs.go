@@ -20,14 +20,14 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
 	"busbw/reports/imports"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
+	"busbw/reports/record/workload"
 	"busbw/reports/store"
-	"busbw/reports/textio"
-	"busbw/reports/workload"
 )
 
 // ErrNoResults means that an argument stands for nothing that could be read.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 )
 
 // A trainingJob has a tensor-parallel group on each host, and data-parallel groups between the hosts.

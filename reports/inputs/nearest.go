@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // maxManifestBytes bounds the manifest of a sweep.

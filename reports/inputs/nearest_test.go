@@ -10,12 +10,12 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textio"
 )
 
 // filesOf returns the paths that Read has parsed, and what it has left out.

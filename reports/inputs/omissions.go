@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // A warning has this many names for each reason.

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/store"
 )
 

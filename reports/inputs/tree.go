@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/filetree"
+	"busbw/reports/base/textio"
 	"busbw/reports/store"
-	"busbw/reports/textio"
+	"busbw/reports/store/filetree"
 )
 
 // A Tree is the files that the arguments of --from stand for. Documents and job scripts are among them.

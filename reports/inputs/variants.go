@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // ErrRunNumber means that an argument has the form FILE#N, but N is not a positive integer.

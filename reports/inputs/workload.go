@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/textfmt"
-	"busbw/reports/workload"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/workload"
 )
 
 // ReadWorkload returns the calls in the logs of a job. Its error wraps [workload.ErrNoCalls] if there are none.

@@ -1,6 +1,6 @@
 package record
 
-import "busbw/reports/textfmt"
+import "busbw/reports/base/textfmt"
 
 // ComparedAlgorithms returns the requested algorithms of an engine in order of appearance, if it ran several at some
 // size and scope. Otherwise it returns nil: algorithms that differ only between sizes or scopes are not a comparison.

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/sliceutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestBatchesHaveTheSameMeasurements(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // IdealBoundLabel names the busbw of an algorithm that sends as little between nodes as possible.

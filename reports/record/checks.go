@@ -1,8 +1,8 @@
 package record
 
 import (
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
-	"busbw/reports/textfmt"
 )
 
 // Checks holds what the checks of some nodes have found, before the nodes are compared. It is not stored.

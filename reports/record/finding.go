@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 )
 
 // Verdict is the outcome of a check, or of all checks of a node or a set of nodes. Unknown and NA do not count as a

@@ -3,7 +3,7 @@ package record
 import (
 	"maps"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // A Gap is something that the nodes have, or that the user asked for, and that a result does not cover.

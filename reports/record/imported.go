@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // FromTraining is the Source of records that NCCL Inspector collected in a job.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Names of the items of an inventory.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
-	"busbw/rdma/naming"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 )
 
 // LimitTolerance is the factor by which noise can put a busbw above its limit.

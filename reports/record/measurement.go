@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
-	"busbw/rdma/naming"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Measurement is one case, merged over all its launches. The samples of a launch are correlated. With several

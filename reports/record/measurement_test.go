@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/textfmt"
+	"busbw/reports/testkit/recordtest"
 )
 
 // launches returns one result of the same case for each list of samples.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // methodSince is the minor number of the release that introduced today's schedules and timing. --resume continues nothing older,

@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports/nodename"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // NodesOf returns the distinct nodes of results, with the host names that any of them has recorded.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // WorkerEnvironment is the NodeSetting.From of a variable in the environment of a node's worker.

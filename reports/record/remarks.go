@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // RemarkKind classifies a remark, so that a renderer can attach advice without parsing its text.

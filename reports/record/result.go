@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Format is the version of the record format that this release writes. Readers accept every version up to their

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/stats"
+	"busbw/reports/testkit/recordtest"
 )
 
 // Thin keeps the median, the extremes and the count.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // minSecretBytes is the shortest value that is redacted wherever it stands. Shorter ones would match ordinary numbers.

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Split describes the groups into which a SplitRule cut the global scope. They are in the order of their colors.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Topology describes how the GPUs and NICs of a node are connected.

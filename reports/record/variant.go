@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Values of Result.Average: nccl-tests' -a 0 to 3. The time of such a result is the mean of its iterations.

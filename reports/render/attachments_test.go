@@ -11,8 +11,8 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/recordtest"
 )
 
 // checkedCluster returns the findings and topologies of sixteen nodes, most of them healthy.

@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/fmtutil"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/record/workload"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
-	"busbw/reports/workload"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // This file shows what a job communicates.

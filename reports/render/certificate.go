@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // figures is a table of the worst results of a whole cluster.

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // csvColumn is a column of the CSV format. The heading includes the unit. An absent value is "".

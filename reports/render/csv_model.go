@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // modelColumns returns the CSV columns that only the records of busbw plan fill, as far as results have them.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // detailLegend explains the columns, once below all tables.

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // Limits of the details. The JSON report has everything.

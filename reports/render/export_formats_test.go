@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // hostileResult returns a result with markup and control characters in every string.

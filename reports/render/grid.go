@@ -7,11 +7,11 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/fmtutil"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // GridBusbwFrom is the smallest size for which a grid shows the busbw. Below it, that is near zero, and the time is shown.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // scopesLabel heads the row that explains the scopes of a run.

@@ -10,14 +10,14 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/findingmerge"
+	"busbw/reports/conclusion/findingmerge"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // pageFiles holds the template, style and script of the page, and the part of Apache ECharts (Apache-2.0) that

@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // chart is the JSON data that page.js draws. Absent numbers are null.

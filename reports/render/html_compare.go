@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
-	"busbw/reports/textfmt"
 )
 
 // pageComparison is the part of a page that shows a comparison or a sweep.

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/textfmt"
+	"busbw/reports/testkit/recordtest"
 )
 
 // A seededCurve has the times of a setting, in seconds, at curveSizes.

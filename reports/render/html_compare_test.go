@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"busbw/reports/compare"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // sixTrials returns settings at 20 sizes. With a gain, the first variant is faster at all of them.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/straggler"
 )
 
 // The pair matrix is a heat map with senders in rows and receivers in columns. Its heading and the highlighted

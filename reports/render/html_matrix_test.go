@@ -3,7 +3,7 @@ package render
 import (
 	"testing"
 
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
 )
 
 // A value never looks equal to the limit of a shade, unless it is.

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // pagePlan is the predictions for one cluster, or the measured grids.

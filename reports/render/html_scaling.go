@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 )
 
 // page returns the grids as sections with the charts of a plan.

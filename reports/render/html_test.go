@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/straggler"
+	"busbw/reports/stats/straggler"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // pages returns the inputs of the pages that the browser test opens. TestHTML writes them to the directory

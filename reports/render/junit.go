@@ -8,12 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // The elements of JUnit XML that CI servers read. The schema of Jenkins' xUnit plugin allows "skipped" on a

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
-	"busbw/reports/textfmt"
 )
 
 // WriteGateJUnit writes a test case for the conclusion of a gate, and one for each of its cases.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // junitNames returns the names of a report, its suites and its cases, in sorted order.

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // Live prints a line for each result as it is measured.

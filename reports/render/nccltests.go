@@ -10,11 +10,11 @@ import (
 
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // placementPair holds the out-of-place and in-place halves of a row. A half that was not measured is nil.

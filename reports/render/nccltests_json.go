@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // This file writes the report of nccl-tests' -J, version 3. A member that busbw does not know is absent. Booleans

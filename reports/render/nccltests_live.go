@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // An NCCLTable writes the format "nccl" while a run is measured. Each row of the first test is written as soon as it and those

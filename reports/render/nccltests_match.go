@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // NCCLTestsDifferences says how busbw's results on NCCL were measured differently from nccl-tests. It is for the formats

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // batchResult returns a result of --as all_gather_perf on 8 GPUs, which took 10 µs.

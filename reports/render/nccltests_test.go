@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // logReader imitates a program that parses the output of nccl-tests. It must extract the right numbers from busbw's

@@ -7,9 +7,9 @@ import (
 	"io"
 	"strconv"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // This file writes the output format of nccl-tests 2.17.3 and later, so that existing log parsers work: the same

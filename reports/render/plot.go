@@ -10,9 +10,9 @@ import (
 
 	"github.com/guptarohit/asciigraph"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // Size of a plot without its axes. It fits a terminal of 80 by 24.

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
-	"busbw/reports/sliceutil"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // A portGrid shows one kind of perftest's tests, with a row for each run.

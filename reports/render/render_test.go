@@ -19,10 +19,10 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"busbw/reports/conclusion"
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/goldentest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // TestMain fixes the locale and the width, on which the output depends.

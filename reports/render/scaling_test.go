@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // onNodes returns an all_reduce on nodes of four ranks that has the given busbw.

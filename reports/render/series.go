@@ -3,9 +3,9 @@ package render
 import (
 	"slices"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // A tableSeries has one row at each size where scopes are side by side: an engine, or one of the algorithms that

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // algorithmRun returns a result for each algorithm, scope and size, with random times. "nccl" is that engine.

@@ -5,11 +5,11 @@ import (
 	"encoding/csv"
 	"strconv"
 
-	"busbw/reports/fmtutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion/scaling"
 	"busbw/reports/record"
-	"busbw/reports/scaling"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
 )
 
 // SheetFormat is the narrow CSV that measurements and predictions share.

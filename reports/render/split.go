@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // variantSuffix returns the split and the options of nccl-tests as the end of a heading: ", split AND 0x7, -G 4".

@@ -11,13 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/fmtutil"
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/goldentest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // tooWide describes the first line that is wider than width, or returns "".

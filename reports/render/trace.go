@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"busbw/collectives"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // TraceWriter writes consecutive timelines in Chrome's Trace Event Format, for Perfetto and chrome://tracing. Nodes

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textfmt"
 )
 
 // transport returns the links, followed by the share that was staged through host memory.

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"fmt"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/textfmt"
 )
 
 // waitsLegend explains the table of writeWaits.

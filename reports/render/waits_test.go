@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/fmtutil"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/terminal/fmtutil"
+	"busbw/reports/testkit/recordtest"
 )
 
 // Of several launches, the one with the median time is shown.

@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/record/cmdline"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // Limits of a findings document, enough for 2400 nodes with 8 GPUs (223 KB each). They also bound its decoded size, since "{}"

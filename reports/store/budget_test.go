@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // Every slice, map and string of a record must count. Otherwise a small file could demand any amount of memory.

@@ -5,9 +5,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // SkippedFile says why a confirmation was skipped.

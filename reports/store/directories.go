@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // SweepManifest is the file that marks a directory as the output of a sweep.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 func TestWhatADirectoryStandsFor(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // indexFile caches the history of a directory. It can be rebuilt from the results files.

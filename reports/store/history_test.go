@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/terminal"
+	"busbw/reports/testkit/recordtest"
 )
 
 // keep writes a results file into dir.

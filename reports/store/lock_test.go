@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 )
 

@@ -6,13 +6,13 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nodename"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/record/nodename"
 )
 
 // migrateReport restates what was read from a report.json of an earlier release in today's terms. Package migrate does so for records.

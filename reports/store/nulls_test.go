@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 func TestNullIsNoSample(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"os"
 
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 )
 
 func resultsKind() atomicfile.Kind {

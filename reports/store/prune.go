@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 )
 

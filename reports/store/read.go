@@ -8,9 +8,9 @@ import (
 	"io"
 	"slices"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
 	"busbw/reports/record/migrate"
-	"busbw/reports/textio"
 )
 
 // Limits of a results file. A record of 20 000 iterations takes about 0.5 MB, and the largest that busbw writes 24

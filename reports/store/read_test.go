@@ -9,8 +9,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 const good = `{"format":1,"op":"all_reduce","ranks":2,"bytes":8,"seconds":[1e-6]}` + "\n"

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textio"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 )
 
 // This file handles records that another program has reformatted. jq writes an object on many lines, and with -s it

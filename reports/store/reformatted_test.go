@@ -10,8 +10,8 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/recordtest"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/testkit/recordtest"
 )
 
 var (

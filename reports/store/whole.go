@@ -8,7 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 )
 

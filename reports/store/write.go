@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"busbw/reports/atomicfile"
+	"busbw/reports/base/atomicfile"
 	"busbw/reports/record"
 )
 

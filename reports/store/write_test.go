@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/recordtest"
+	"busbw/reports/testkit/skiptest"
 )
 
 func write(t *testing.T, w *Writer, err error, results ...record.Result) {

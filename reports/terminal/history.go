@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // HistoryTable formats the entries as a table with all columns.

@@ -11,7 +11,7 @@ import (
 	"github.com/olekukonko/tablewriter/renderer"
 	"github.com/olekukonko/tablewriter/tw"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Table is a text table that drops columns to fit the terminal.

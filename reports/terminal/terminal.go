@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/term"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Notice writes a notice. It wraps the text on a terminal, and keeps it on one line in a log.

@@ -10,7 +10,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/topo"
 )

@@ -20,7 +20,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 	"busbw/worker/node"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/node"
 )

@@ -9,7 +9,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 )
 
 // joinAs joins a local cluster as another command.

@@ -14,8 +14,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/settings"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 	"busbw/worker/nccl/tuner"
 )
 

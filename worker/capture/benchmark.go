@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/logs"
 	"busbw/worker/judge"
 )

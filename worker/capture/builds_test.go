@@ -5,11 +5,11 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textio"
 )
 
 // Two GPUs in lspci may be an excerpt.

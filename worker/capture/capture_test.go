@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
+	"busbw/reports/testkit/goldentest"
 	"busbw/worker/capture/ib"
 	"busbw/worker/capture/logs"
 	"busbw/worker/capture/section"

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/ib"
 	"busbw/worker/judge"
 )

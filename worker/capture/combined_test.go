@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textio"
 )
 
 func TestNVLinksOfASavedMatrix(t *testing.T) {

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textio"
 )
 
 // expectFindings compares the findings that are not passes with want. Each of want is the start of

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/naming"
 	"busbw/worker/capture/ib"
 	"busbw/worker/capture/nvidia"
 	"busbw/worker/capture/section"

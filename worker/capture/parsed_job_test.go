@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/imports"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // twoChecks checks a log with the job that its import has parsed, and without it.

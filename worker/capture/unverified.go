@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 	"busbw/worker/capture/logs"
 	"busbw/worker/capture/section"
 )

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/topo"

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 	"busbw/worker/topo"

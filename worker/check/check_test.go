@@ -15,9 +15,9 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
 	"busbw/reports/render"
+	"busbw/reports/testkit/goldentest"
 	"busbw/worker/node"
 )
 

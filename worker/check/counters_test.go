@@ -6,7 +6,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/node"
 	"busbw/worker/topo"

@@ -7,7 +7,7 @@ import (
 	"testing/fstest"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

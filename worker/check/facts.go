@@ -9,10 +9,10 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // facts returns the values that should be equal on all nodes, or unique in the case of host name and machine id. It

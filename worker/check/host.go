@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"busbw/collectives/host"
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 	"busbw/worker/node"
 )

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/logs"
 	"busbw/worker/judge"
 )

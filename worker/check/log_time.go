@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // sinceBoot matches the kernel's own time stamp, in seconds.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/topo"

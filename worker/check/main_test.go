@@ -3,7 +3,7 @@ package check
 import (
 	"testing"
 
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 func TestMain(m *testing.M) {

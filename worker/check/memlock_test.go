@@ -8,7 +8,7 @@ import (
 	"testing/fstest"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/node"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/topo"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"

@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 	"busbw/worker/topo"
 )

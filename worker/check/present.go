@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"busbw/rdma"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/logs"
 	"busbw/worker/judge"
 	"busbw/worker/topo"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/rdma/naming"
 	"busbw/rdma/verbstest"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"

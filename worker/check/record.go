@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports/filetree"
+	"busbw/reports/store/filetree"
 	"busbw/worker/node"
 	"busbw/worker/recording"
 )

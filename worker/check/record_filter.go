@@ -15,8 +15,8 @@ import (
 
 	"busbw/collectives/host"
 	"busbw/collectives/ncclenv"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/logs"
 	"busbw/worker/node"
 	"busbw/worker/recording"

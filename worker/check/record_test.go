@@ -17,10 +17,10 @@ import (
 	"testing/fstest"
 
 	"busbw/rdma"
-	"busbw/reports/filetree"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
+	"busbw/reports/store/filetree"
 	"busbw/worker/node"
 )
 

@@ -17,10 +17,10 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports/filetree"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/store/filetree"
 	"busbw/worker/node"
 	"busbw/worker/recording"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"

@@ -11,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 	"busbw/worker/node"

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A switchdevBoard has two GPUs, each beside a NIC in switchdev mode with four planes of 200 Gb/s.

@@ -15,7 +15,7 @@ import (
 	"unsafe"
 
 	"busbw/collectives/reduce"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 const (

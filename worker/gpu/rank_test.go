@@ -11,7 +11,7 @@ import (
 	"busbw/collectives/linktest"
 	"busbw/collectives/transport"
 	"busbw/collectives/transport/tcp"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // store adapts a RankContext to the conformance suite.

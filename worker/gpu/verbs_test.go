@@ -19,7 +19,7 @@ import (
 	"busbw/collectives/transport"
 	"busbw/rdma"
 	"busbw/rdma/verbstest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/gpu/gputest"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // memberStates judges each member of an active port's bond as a link. A virtual function stays active without its uplinks.

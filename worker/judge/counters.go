@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Counters holds one or two readings of a device's error counters. A counter of one of its links has a prefix: "link 5 replay".

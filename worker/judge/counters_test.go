@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

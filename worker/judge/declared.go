@@ -3,8 +3,8 @@ package judge
 import (
 	"fmt"
 
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // FabricPort identifies a port in a subnet. Port is a number, or "ALL" for the sum over a switch.

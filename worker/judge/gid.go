@@ -5,8 +5,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

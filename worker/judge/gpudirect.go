@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // episodeGap is busbw's own. One hang of a GPU's firmware logs Xid 119 at each time-out, for several minutes.

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 )
 

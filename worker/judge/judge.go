@@ -10,9 +10,9 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Origin is where facts were read: a directory ("/sys/class/infiniband/mlx5_0/ports/1") or a program ("ibstat").

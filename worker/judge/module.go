@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Module describes a port and its cable, as mlxlink reports them.

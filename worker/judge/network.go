@@ -6,12 +6,12 @@ import (
 	"net/netip"
 	"slices"
 
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Route is an entry of the IPv4 routing table.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/rdma/naming"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/naming"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 )
 

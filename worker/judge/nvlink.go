@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // UnlessTraining ends the first step of a remedy for inactive NVLinks, which train for a while after a boot.

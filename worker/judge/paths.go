@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

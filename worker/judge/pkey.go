@@ -8,7 +8,7 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Port describes an RDMA port. Nil and zero values mean unknown.

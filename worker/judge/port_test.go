@@ -9,7 +9,7 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

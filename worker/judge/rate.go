@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"busbw/rdma"
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

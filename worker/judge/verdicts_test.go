@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Xid is an error that the NVIDIA driver wrote to the kernel log.

@@ -14,7 +14,7 @@ import (
 
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 	"busbw/worker/gpu"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"

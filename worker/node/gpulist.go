@@ -10,8 +10,8 @@ import (
 	"os"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )

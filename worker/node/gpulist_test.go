@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )

@@ -12,10 +12,10 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 	"busbw/worker/topo"
 )
 

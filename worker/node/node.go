@@ -19,9 +19,9 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/collectives/ncclenv"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textio"
 	"busbw/worker/nvml"
 	"busbw/worker/topo"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/accept"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // curves are the modelled results of one operation: by requested algorithm, then by size.

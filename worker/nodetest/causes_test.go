@@ -17,8 +17,8 @@ import (
 	procedure "busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/coordinator/profile"
-	"busbw/reports/findingid"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

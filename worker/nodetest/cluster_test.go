@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 	"busbw/worker/gpu/gputest"
 )
 

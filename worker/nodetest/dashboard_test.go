@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/hosttest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // Every query of the Grafana dashboard returns a series from a real Prometheus that scrapes a worker with GPUs and

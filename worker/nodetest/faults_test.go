@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"busbw/coordinator/accept"
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
+	"busbw/reports/testkit/goldentest"
 )
 
 // fault is a single fault that is planted on a healthy machine.

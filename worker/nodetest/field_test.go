@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/accept"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 var fleetSeed = flag.Uint64("fleet", 1, "the seed of the faults in TestFleets")

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"testing"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // A machineCase returns what busbw gets wrong about a machine.

@@ -13,9 +13,9 @@ import (
 	"syscall"
 	"testing"
 
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/gpu/gputest"
 )
 

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/hosttest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/recording"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // savedOutput returns what lscpu, nvidia-smi -L, lspci -vv and ibstat show of a machine's files.

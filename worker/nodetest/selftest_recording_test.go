@@ -11,10 +11,10 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/filetree"
-	"busbw/reports/findingid"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
+	"busbw/reports/store/filetree"
 )
 
 // unpackSelftest unpacks the only archive in dir with tar, and returns its directory.

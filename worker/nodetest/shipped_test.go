@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/accept"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

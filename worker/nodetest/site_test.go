@@ -16,7 +16,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/gpu/gputest"
 )
 

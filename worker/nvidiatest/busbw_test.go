@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 // With the driver's libraries but no device, busbw gives the reason and reports no GPU results.

@@ -15,7 +15,7 @@ import (
 	"github.com/NVIDIA/go-nvml/pkg/nvml"
 
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/judge"
 )
 

@@ -3,7 +3,7 @@ package nvml
 import (
 	"testing"
 
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 func TestMain(m *testing.M) {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // This file records attributes that no check reads today, because the next unknown layout may need one.

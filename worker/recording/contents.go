@@ -9,7 +9,7 @@ import (
 	"path"
 	"time"
 
-	"busbw/reports/filetree"
+	"busbw/reports/store/filetree"
 	"busbw/worker/node"
 )
 

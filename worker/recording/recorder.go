@@ -15,7 +15,7 @@ import (
 	"strings"
 	"sync"
 
-	"busbw/reports/filetree"
+	"busbw/reports/store/filetree"
 )
 
 // A Filter returns what readers see of a file, and whether that is recorded. data is nil for a file that was only listed.

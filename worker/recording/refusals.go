@@ -7,7 +7,7 @@ import (
 	"syscall"
 
 	"busbw/rdma"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Refusals is what a machine did not allow. Unpacked files cannot show that.

@@ -11,7 +11,7 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/collectives/schedule"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // The garbage collector is off while ranks run, so allocations in a collective accumulate and cause page faults.

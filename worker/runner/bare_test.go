@@ -15,9 +15,9 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 var (

@@ -8,8 +8,8 @@ import (
 
 	"busbw/collectives/host"
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
 )
 

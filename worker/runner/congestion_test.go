@@ -14,8 +14,8 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/bench"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 func algorithmsInUse(t *testing.T) []string {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/launch"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )

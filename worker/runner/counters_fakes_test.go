@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/node"
 )

@@ -8,7 +8,7 @@ import (
 	"busbw/collectives/transport"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/worker/nccl"
 )

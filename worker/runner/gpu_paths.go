@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"busbw/collectives/ncclenv"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
 	"busbw/worker/topo"
 )

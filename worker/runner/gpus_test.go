@@ -20,8 +20,8 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
+	"busbw/reports/testkit/hosttest"
 	"busbw/worker/gpu/gputest"
 )
 

@@ -1,8 +1,8 @@
 package runner
 
 import (
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
 )

@@ -9,7 +9,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
 )
 

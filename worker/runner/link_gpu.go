@@ -10,8 +10,8 @@ import (
 	"busbw/collectives/reduce"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/worker/gpu"
 	"busbw/worker/node"
 )

@@ -13,7 +13,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record/ncclpath"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 func TestBootstrapOf(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/worker/node"
 )

@@ -11,7 +11,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // describeDataPorts tells the coordinator on which network each port is, and how near to each rank.

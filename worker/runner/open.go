@@ -15,7 +15,7 @@ import (
 	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/worker/node"
 )
 

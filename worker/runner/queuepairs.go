@@ -14,7 +14,7 @@ import (
 	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 	"busbw/worker/gpu"
 )
 

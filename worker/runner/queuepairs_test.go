@@ -19,7 +19,7 @@ import (
 	"busbw/collectives/transport/tcp"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/gpu"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // openOrDescribeRails opens the ranks' RDMA ports, unless they would carry only barriers that must not depend on them.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/hardware/naming"
 )
 
 // isolatedNetworks returns the network of each device if the devices are on several networks without routes between

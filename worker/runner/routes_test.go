@@ -15,7 +15,7 @@ import (
 	"busbw/collectives/ncclenv"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // Only entries of a routing table count: the loopback interface leads to its own network and no other.

@@ -26,7 +26,7 @@ import (
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/worker/topo"
 )
 

@@ -31,8 +31,8 @@ import (
 	"busbw/coordinator/bench"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/settings"
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
+	"busbw/reports/testkit/hosttest"
 )
 
 // A pipeLaunch is a launch whose runners are connected by pipes.

@@ -12,7 +12,7 @@ import (
 
 	"busbw/coordinator/launch"
 	"busbw/rdma"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 	"busbw/worker/node"
 	"busbw/worker/topo"
 )

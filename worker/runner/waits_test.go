@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // The native engine records the ranks' waits in every timing mode, and they lie within the timed iterations.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/judge"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // LocateDataDirect returns the PCI address of the data-direct function of each RDMA device that has one. It opens the devices, so

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 	"busbw/worker/judge"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/record"
 )
 

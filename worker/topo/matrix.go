@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/judge"
 )
 

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"busbw/rdma"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/sliceutil"
 )
 
 // Device is a PCI function, as /sys/bus/pci/devices/ADDRESS shows it. Zero values mean unknown.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Place is where a rank's thread should run: on CPUs[Turn % len(CPUs)], or on any CPU if CPUs is nil.

@@ -9,10 +9,10 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textio"
 )
 
 // Limits on a saved matrix.

@@ -13,11 +13,11 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // Read builds the topology of a machine from its files and its GPUs.

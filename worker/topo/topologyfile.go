@@ -9,8 +9,8 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // DefaultTopologyFile is the file that NCCL reads, if it exists, without NCCL_TOPO_FILE (src/graph/topo.cc).

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/worker/judge"
 )

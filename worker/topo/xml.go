@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // Limits on the size and nesting depth of a topology file. NCCL's dump of an NVL72 rack is far smaller.

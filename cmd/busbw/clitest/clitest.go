@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // binaryVariable holds the program's path, so that tests that run themselves again do not rebuild it.

@@ -12,7 +12,7 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/accept"
 	"busbw/coordinator/launch"
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 // Nodes pass limits that they reach, and all fail a limit that nothing here reaches. A learned profile can be read

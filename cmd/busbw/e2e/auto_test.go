@@ -14,10 +14,10 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/bench"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 	"busbw/reports/store"
-	"busbw/reports/textfmt"
 )
 
 // TestAutoBesideAll compares auto's choice with the best algorithm, for each operation and size (make bench-auto).

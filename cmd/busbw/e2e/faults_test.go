@@ -14,8 +14,8 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/skiptest"
 )
 
 // TestFaultMatrix breaks one of four nodes, each in a network namespace, during a run. The run must end soon, name

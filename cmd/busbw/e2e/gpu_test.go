@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
+	"busbw/reports/testkit/hosttest"
 	"busbw/worker/gpu/gputest"
 )
 

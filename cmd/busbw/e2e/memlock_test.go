@@ -14,7 +14,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/rdma/verbstest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // Under a low soft limit, ranks can register memory, and the checks still fail that limit.

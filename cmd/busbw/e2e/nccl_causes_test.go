@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/nccllog"
-	"busbw/reports/skiptest"
+	"busbw/reports/imports/nccllog"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
 )

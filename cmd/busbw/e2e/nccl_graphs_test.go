@@ -10,7 +10,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // The fake NCCL fails a run that frees memory under a communicator that has captured it. Buffers of earlier cases must

@@ -12,9 +12,9 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/compare"
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/reports/store"
+	"busbw/reports/testkit/hosttest"
 	"busbw/worker/gpu/gputest"
 	"busbw/worker/nccl/nccltest"
 )

@@ -18,8 +18,8 @@ import (
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/pairs"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/skiptest"
 )
 
 // fabric is a switch with nodes on it: network namespaces joined by veth pairs

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // secondAddr is the address of node i on rail0, which the last node lacks.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/goldentest"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/goldentest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // Each archive of a selftest in testdata/recordings gives what the text file beside it says.

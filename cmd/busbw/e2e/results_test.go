@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/skiptest"
 )
 
 func TestResultsFolder(t *testing.T) {

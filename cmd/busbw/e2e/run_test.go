@@ -18,11 +18,11 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/bench"
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/skiptest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 )
 
 func TestRunAndReport(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 // Two tasks of a step with the same command form one cluster, and both exit with it. Without a secret neither

@@ -8,7 +8,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 func TestSplitMaskOnNCCL(t *testing.T) {

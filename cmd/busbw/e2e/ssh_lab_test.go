@@ -11,7 +11,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/launch"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // An sshLab is a fabric of the machines n0, n1, … Each has a real sshd, and its own /home and /tmp for the ordinary user "tester".

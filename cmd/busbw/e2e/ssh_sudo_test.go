@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // sudoMachine runs in a machine's mount namespace. It adds two GPUs below a switch, a kernel log with an Xid, and a sudoers file.

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/hosttest"
 	"busbw/reports/record"
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/hosttest"
+	"busbw/reports/testkit/skiptest"
 	"busbw/worker/nvml"
 )
 

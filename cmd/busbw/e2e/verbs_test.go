@@ -12,8 +12,8 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
 	"busbw/rdma/verbstest"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/reports/store"
 	"busbw/worker/gpu/gputest"

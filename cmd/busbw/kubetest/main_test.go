@@ -4,7 +4,7 @@ import (
 	"flag"
 	"testing"
 
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 func TestMain(m *testing.M) {

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // printed are the commands with which a Job ends; "" if there is none.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"busbw/collectives/transport"
-	"busbw/reports/hosttest"
+	"busbw/reports/testkit/hosttest"
 )
 
 func listen(t *testing.T, token byte, ranks []int, cfg Config) *Listener {

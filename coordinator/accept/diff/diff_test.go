@@ -10,8 +10,8 @@ import (
 
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
-	"busbw/reports/recordtest"
 	"busbw/reports/store"
+	"busbw/reports/testkit/recordtest"
 )
 
 // passed returns an acceptance of the nodes from gpu<first> on. Each has a port of 48 GB/s and a latency of 2 µs.

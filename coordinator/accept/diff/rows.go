@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"busbw/coordinator/accept"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
 	"busbw/reports/render"
-	"busbw/reports/sliceutil"
 	"busbw/reports/stats"
 )
 

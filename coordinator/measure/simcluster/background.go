@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"busbw/coordinator/launch"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // HGXPorts is the number of ports and GPUs of an HGX node.

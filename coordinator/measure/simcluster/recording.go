@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"busbw/coordinator/cluster"
-	"busbw/reports/filetree"
 	"busbw/reports/record"
+	"busbw/reports/store/filetree"
 )
 
 // CheckAndRecord is CheckNodes.

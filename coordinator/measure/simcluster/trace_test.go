@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textio"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 )
 
 // columns holds the index of each known column of a table, or -1 if the table lacks it.

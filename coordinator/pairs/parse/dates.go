@@ -11,11 +11,11 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/stats/straggler"
 )
 
 // A pair that was measured more than once is judged by its best value. Over several days, that would hide a slowdown,

@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
 	"busbw/reports/stats"
-	"busbw/reports/straggler"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/stats/straggler"
 )
 
 // draft is a table under construction.

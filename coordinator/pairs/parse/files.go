@@ -10,13 +10,13 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 	"busbw/reports/imports"
 	"busbw/reports/imports/parser"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/reports/store"
-	"busbw/reports/textio"
 )
 
 // A Collector accumulates the content of several files. The zero value is ready to use.

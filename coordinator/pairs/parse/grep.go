@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/stats"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 	"busbw/reports/stats"
-	"busbw/reports/textio"
 )
 
 var (

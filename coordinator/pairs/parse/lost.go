@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/straggler"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/stats/straggler"
 )
 
 // errorCell matches what a spreadsheet saves instead of a value, in any language: #DIV/0!, #WERT!, #N/A, ###, Err:502.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textio"
 )
 
 var (

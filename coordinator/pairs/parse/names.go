@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
 )
 
 // splitPair splits a text that consists of two node names: "a-b", "a,b", "gpu-01 – gpu-02" or "gpu[01,02]".

@@ -10,11 +10,11 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/pairs"
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Runs holds the tables built from two-node runs of a benchmark, as left in a directory by a script that tests pair

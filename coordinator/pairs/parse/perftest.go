@@ -11,13 +11,13 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/rdma/naming"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/imports/parser"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
 )
 
 // ErrNoPerfPairs means that the perftest logs contain no pair.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/stats"
 )
 

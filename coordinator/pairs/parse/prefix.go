@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lineprefix"
-	"busbw/reports/textfmt"
-	"busbw/reports/textio"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/base/textio"
+	"busbw/reports/imports/lineprefix"
 )
 
 // prefixSample is the number of leading lines that decide whether a text has launcher prefixes.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
 )
 
 func withPrefix(prefix, text string) string {

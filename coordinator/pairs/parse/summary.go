@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textio"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 )
 
 // Scripts and spreadsheets add totals to their pairs. Those have the form of a pair: two words and a number.

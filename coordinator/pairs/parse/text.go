@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 	"busbw/reports/stats"
-	"busbw/reports/textio"
 )
 
 // ErrNoTable means that a text contains no pair table.

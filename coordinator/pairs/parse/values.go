@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/stats"
-	"busbw/reports/textio"
 )
 
 // Every value is parsed by textio.Form.Number, after its unit has been cut off.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
 )
 
 // A spelling is how a locale writes numbers.

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"busbw/coordinator/pairs"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textio"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 )
 
 // A spreadsheet often has a row for each pair, and a column for each day, rail or test. Each of those columns counts.

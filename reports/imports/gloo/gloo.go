@@ -6,11 +6,11 @@ import (
 	"math"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // table is the output of one run.

@@ -8,7 +8,7 @@ import (
 	"io"
 	"io/fs"
 
-	"busbw/reports/textio"
+	"busbw/reports/base/textio"
 )
 
 // Dumps is an io.Reader that concatenates the dumps among some files, and skips the others.

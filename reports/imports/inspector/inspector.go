@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
 	"busbw/reports/stats"
-	"busbw/reports/textfmt"
 )
 
 // Job collects the events of one job: one per collective and rank. Events of different ranks are matched by

@@ -5,12 +5,12 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textio"
 )
 
 // banner is the line "# nThread 1 nGpus 1 minBytes ...". Missing values are -1.

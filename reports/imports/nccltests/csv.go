@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/imports/token"
-	"busbw/reports/textio"
 )
 
 // FromCells converts a line of the table, saved as CSV or Markdown, back to the form that nccl-tests prints.

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/parser"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // failureKind groups error messages: each kind becomes one finding.

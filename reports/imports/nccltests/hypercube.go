@@ -3,9 +3,9 @@ package nccltests
 import (
 	"slices"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
 )
 
 // Each step of hypercube_perf forwards what the step before has received (src/hypercube.cu). With several GPUs per thread,

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/sliceutil"
 )
 
 // interval is a closed interval.

@@ -11,10 +11,10 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
 )
 

@@ -3,7 +3,7 @@ package nccltests
 import (
 	"strconv"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/record"
 )
 

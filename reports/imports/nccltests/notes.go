@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"math"
 
-	"busbw/reports/curve"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/textfmt"
+	"busbw/reports/stats/curve"
 )
 
 // The errors that printing causes: rows have two decimals, and the average six digits.

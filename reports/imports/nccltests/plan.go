@@ -3,9 +3,9 @@ package nccltests
 import (
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/imports/parser"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // shortfall returns the values of Stated that say how a run fell short of its plan. They are zero for a whole run.

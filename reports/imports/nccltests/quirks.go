@@ -5,9 +5,9 @@ import (
 	"math"
 	"slices"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/sliceutil"
 )
 
 // This file repairs output that a terminal or a person has damaged. Each part serves one odd kind of input.

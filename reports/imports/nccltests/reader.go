@@ -12,12 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/textio"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textio"
 )
 
 // The values of TestRun.Tool.

@@ -10,13 +10,13 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
-	"busbw/reports/textfmt"
 )
 
 // testRun is a run while it is being worked out.

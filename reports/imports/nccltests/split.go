@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
 )
 
 // runRows is the part of a block that belongs to one run.

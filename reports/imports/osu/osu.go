@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 )
 

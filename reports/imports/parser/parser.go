@@ -9,10 +9,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // Reader parses the output of one tool. Each [Stream] has its own Reader for each tool.

@@ -3,8 +3,8 @@ package parser
 import (
 	"fmt"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // TestRun is what one call of a benchmark printed for one communicator.

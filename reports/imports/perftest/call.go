@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 )
 
 const maxCalls = 1 << 17

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"busbw/rdma/completion"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/hardware"
+	"busbw/reports/hardware/completion"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 )
 
 // failureMessage is an error with which perftest exits.

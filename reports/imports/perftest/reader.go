@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 )
 
 // test is the output of one run.

@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/rdma/naming"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // end is a finished test whose other end may still appear in the text.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 )
 

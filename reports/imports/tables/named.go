@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
 	"busbw/reports/imports/token"
-	"busbw/reports/textio"
 )
 
 // namedReader parses tables whose header names the columns.

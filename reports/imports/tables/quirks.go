@@ -4,9 +4,9 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/imports/nccltests"
 	"busbw/reports/imports/parser"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 )
 

@@ -4,9 +4,9 @@ package cmdline
 import (
 	"strings"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // The flags whose values can hold a secret.

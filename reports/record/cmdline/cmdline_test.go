@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 func plainCommands() []string {

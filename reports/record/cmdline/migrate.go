@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"unicode"
 
+	"busbw/reports/base/textio"
 	"busbw/reports/record"
-	"busbw/reports/textio"
 )
 
 // The letters of the options of ssh(1), without and with an argument.

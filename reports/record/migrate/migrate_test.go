@@ -8,7 +8,7 @@ import (
 
 	"busbw/reports/record"
 	"busbw/reports/record/migrate"
-	"busbw/reports/recordtest"
+	"busbw/reports/testkit/recordtest"
 )
 
 // parse returns a valid record with the keys of each text. Later texts override earlier ones.

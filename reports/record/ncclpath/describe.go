@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // Describe names all that some paths have taken, such as "between GPUs: peer access (P2P); network: TCP sockets". It returns ""

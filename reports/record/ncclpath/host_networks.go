@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // HostNetworks holds the network that NCCL chose on each host of one job. Each host chooses alone, and a plugin need not

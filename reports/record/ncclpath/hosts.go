@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 )
 
 // maxListLength bounds a list of hosts that each record repeats, in bytes.

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 )
 
 // Setup holds the settings, versions and plugins that a job or one of its hosts shows, by their printed names.

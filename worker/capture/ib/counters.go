@@ -8,7 +8,7 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 )
 

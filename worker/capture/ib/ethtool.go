@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )

@@ -8,7 +8,7 @@ import (
 
 	"busbw/collectives/ncclenv"
 	"busbw/rdma"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"busbw/rdma"
-	"busbw/rdma/naming"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )

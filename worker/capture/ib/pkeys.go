@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"

@@ -10,13 +10,13 @@ import (
 	"strings"
 	"unicode"
 
-	"busbw/rdma/naming"
-	"busbw/reports/findingid"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/hardware/naming"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )

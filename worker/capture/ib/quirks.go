@@ -1,7 +1,7 @@
 package ib
 
 import (
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // Each function in this file serves one odd kind of input. Do not add more: refuse such input clearly instead.

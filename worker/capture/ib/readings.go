@@ -9,7 +9,7 @@ import (
 
 	"busbw/rdma"
 	"busbw/rdma/ibdiag"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"

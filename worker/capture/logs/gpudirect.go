@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/textfmt"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"
 )

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/completion"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/completion"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"

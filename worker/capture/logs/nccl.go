@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/rdma/completion"
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/completion"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync"
 
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 	"busbw/worker/capture/section"

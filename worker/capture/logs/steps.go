@@ -3,8 +3,8 @@ package logs
 import (
 	"cmp"
 
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )

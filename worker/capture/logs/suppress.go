@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/findingid"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 )

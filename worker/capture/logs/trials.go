@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"

@@ -3,8 +3,8 @@ package nvidia
 import (
 	"strings"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 	"busbw/worker/capture/section"
 )
 

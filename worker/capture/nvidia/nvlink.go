@@ -1,9 +1,9 @@
 package nvidia
 
 import (
-	"busbw/reports/findingid"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/hardware"
-	"busbw/reports/lazyregexp"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"

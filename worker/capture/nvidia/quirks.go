@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/record"
 	"busbw/worker/capture/section"
 	"busbw/worker/judge"

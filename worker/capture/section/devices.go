@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // This file finds the devices in a text, only to tell whether two of its parts show the same machine.

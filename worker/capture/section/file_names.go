@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // This file guesses nodes and devices from file names, for directories of saved output such as gpu01-ibstat.txt,

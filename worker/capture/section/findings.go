@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
-	"busbw/reports/lineprefix"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/lineprefix"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
-	"busbw/reports/sliceutil"
 )
 
 // Truncated returns a warning that an output is incomplete, so that a part is not mistaken for the whole.

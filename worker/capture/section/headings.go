@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"busbw/rdma/ibdiag"
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
-	"busbw/reports/textio"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textio"
+	"busbw/reports/imports/nccllog"
 )
 
 // momentNames are the words that number the repetitions of a command, as in "Attempt 2".

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/base/textio"
 	"busbw/reports/hardware"
-	"busbw/reports/nccllog"
-	"busbw/reports/textio"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 )
 
 // shortName returns a host's name as NCCL prints it: without its domain.

@@ -1,8 +1,8 @@
 package section
 
 import (
-	"busbw/reports/lazyregexp"
-	"busbw/reports/textfmt"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 )
 
 // nodeSetHeading matches the heading of nodes with identical output: "gpu[01-03,05] (4)" from clush -b, or the

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/lineprefix"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/imports/lineprefix"
+	"busbw/reports/imports/nccllog"
 )
 
 // componentName matches a line prefix that names a part of one node rather than a node.

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/sliceutil"
-	"busbw/reports/textio"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textio"
 )
 
 // This file finds the headings that stand for different nodes although they are not host names. A node has only one device

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/nccllog"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/imports/nccllog"
 )
 
 // MaxBytes is the size limit of one capture.

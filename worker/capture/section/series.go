@@ -5,8 +5,8 @@ import (
 	"strings"
 	"unicode"
 
-	"busbw/reports/lazyregexp"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/sliceutil"
 )
 
 // This file names nodes after the words in which their headings differ: "gpu03" for "=== Checking gpu03 ===".

@@ -3,8 +3,8 @@ package section
 import (
 	"slices"
 
-	"busbw/reports/lineprefix"
-	"busbw/reports/sliceutil"
+	"busbw/reports/base/sliceutil"
+	"busbw/reports/imports/lineprefix"
 )
 
 // Split divides a text into sections by its line prefixes or, if they do not name nodes, by its banners, prompts and

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"busbw/reports/lazyregexp"
+	"busbw/reports/base/lazyregexp"
 )
 
 // FirstInt returns the first decimal or hexadecimal integer in v, or nil.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 	"busbw/worker/node"
 	"busbw/worker/topo"
 )

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 // builds holds a func() (string, error) for each library that this process has asked for.

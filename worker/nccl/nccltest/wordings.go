@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 )
 
 // The releases that realtest/fetch.sh installs.

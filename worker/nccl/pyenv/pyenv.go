@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"busbw/reports/textfmt"
+	"busbw/reports/base/textfmt"
 )
 
 // patterns match NCCL below a prefix. pip's comes first, because PyTorch's wheels load it even if conda has another.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
-	"busbw/reports/nccllog"
+	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 )
 

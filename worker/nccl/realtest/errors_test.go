@@ -13,7 +13,7 @@ import (
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/rdma/verbstest"
-	"busbw/reports/findingid"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 

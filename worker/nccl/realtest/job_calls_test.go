@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"busbw/reports/inputs"
-	"busbw/reports/workload"
+	"busbw/reports/record/workload"
 	"busbw/worker/nccl/tuner"
 )
 

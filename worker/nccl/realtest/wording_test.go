@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"busbw/reports/findingid"
-	"busbw/reports/nccllog"
+	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/nccllog"
 	"busbw/worker/nccl/nccltest"
 )
 

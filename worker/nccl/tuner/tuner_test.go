@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"busbw/reports/skiptest"
+	"busbw/reports/testkit/skiptest"
 )
 
 func TestMain(m *testing.M) {
