@@ -116,13 +116,8 @@ func newCell(rs []Sample, byBusbw bool, o CompareOptions) (c Cell) {
 	of := map[launchID][]*Sample{}
 	var order []launchID
 	var faults []string
-	wrong, least := int64(0), false
 	for i := range rs {
 		r := &rs[i]
-		if r.Wrong != nil {
-			wrong += *r.Wrong
-			least = least || r.AtLeast && r.HasWrongData()
-		}
 		l := launchID{r.Run, r.Launch}
 		switch {
 		case r.Error != "":
@@ -183,6 +178,19 @@ func newCell(rs []Sample, byBusbw bool, o CompareOptions) (c Cell) {
 			c.Busbw = &bus
 		}
 	}
+	c.judgeValidity(rs, faults, o)
+	return c
+}
+
+// judgeValidity gives the cell of rs a verdict if its data is wrong, or its speed is missing or impossible. faults are the errors of rs.
+func (c *Cell) judgeValidity(rs []Sample, faults []string, o CompareOptions) {
+	wrong, least := int64(0), false
+	for _, r := range rs {
+		if r.Wrong != nil {
+			wrong += *r.Wrong
+			least = least || r.AtLeast && r.HasWrongData()
+		}
+	}
 	switch limit, name := lowestRatedLimit(rs, o); {
 	case wrong > 0:
 		c.Verdict, c.Why = Wrong, fmt.Sprintf("%d elements have wrong data", wrong)
@@ -198,7 +206,6 @@ func newCell(rs []Sample, byBusbw bool, o CompareOptions) (c Cell) {
 	case len(faults) > 0:
 		c.Why = fmt.Sprintf("%d of %d launches failed: %s", len(faults), len(faults)+c.Launches, faults[0])
 	}
-	return c
 }
 
 func lowestRatedLimit(rs []Sample, o CompareOptions) (gbps float64, name string) {

@@ -196,21 +196,7 @@ func (c *inference) guessOp(ranks int) (op schedule.Op, why string, maybe []sche
 	if c.typeOnly && blocked {
 		return schedule.AllGather, "no column for redop or root", []schedule.Op{schedule.AllGather}
 	}
-	var all []schedule.Op
-	for _, o := range schedule.Ops() {
-		switch {
-		case c.perRank == 1 && o.Blocked() && ranks != 1, blocked && !o.Blocked():
-		case o.Rooted() != c.root && !(c.oldLayout && o.Blocked()):
-		case o.Reduces() != (c.redop != "") && o != schedule.SendRecv:
-		case o == schedule.SendRecv && c.redop == "" && !c.oldLayout:
-		case o == schedule.SendRecv && c.checked && !c.inPlaceNA, o == schedule.AllToAll && c.checked && !c.inPlaceNA && !c.oldLayout:
-		case c.inPlaceNA && o != schedule.SendRecv && o != schedule.AllToAll:
-		case c.bounded && ranks > 1 && !c.fits(o, ranks):
-		case c.bounded && ranks == 0 && !c.fitsAnyRanks(o):
-		default:
-			all = append(all, o)
-		}
-	}
+	all := sliceutil.Filter(schedule.Ops(), func(o schedule.Op) bool { return c.allows(o, ranks) })
 	if len(all) != 1 {
 		return 0, "", all
 	}
@@ -230,6 +216,23 @@ func (c *inference) guessOp(ranks int) (op schedule.Op, why string, maybe []sche
 		reasons = append(reasons, fmt.Sprintf("busbw/algbw is %.4g", (c.factor.lo+math.Min(c.factor.hi, 2))/2))
 	}
 	return all[0], strings.Join(reasons, ", "), all
+}
+
+// allows reports whether an operation could have printed the rows. ranks is as for guessOp.
+func (c *inference) allows(o schedule.Op, ranks int) bool {
+	switch {
+	case c.perRank == 1 && o.Blocked() && ranks != 1, c.perRank > 1 && !o.Blocked():
+	case o.Rooted() != c.root && !(c.oldLayout && o.Blocked()):
+	case o.Reduces() != (c.redop != "") && o != schedule.SendRecv:
+	case o == schedule.SendRecv && c.redop == "" && !c.oldLayout:
+	case o == schedule.SendRecv && c.checked && !c.inPlaceNA, o == schedule.AllToAll && c.checked && !c.inPlaceNA && !c.oldLayout:
+	case c.inPlaceNA && o != schedule.SendRecv && o != schedule.AllToAll:
+	case c.bounded && ranks > 1 && !c.fits(o, ranks):
+	case c.bounded && ranks == 0 && !c.fitsAnyRanks(o):
+	default:
+		return true
+	}
+	return false
 }
 
 // excludesOneRank reports whether no operation gives the rows on one rank, where the bus factor is 0 or 1.
@@ -331,6 +334,11 @@ func (w *testRun) resolveRanks(blk *block, run *runRows, c *inference, op schedu
 		w.Ranks, w.RanksFrom = [2]int{1, 1}, "from a busbw of 0"
 	}
 	w.narrowRanks(blk.cmd.ranks)
+	w.noteDevices(run, c, listed)
+}
+
+// noteDevices adds the notes on an unknown GPU, a short device list and a single rank.
+func (w *testRun) noteDevices(run *runRows, c *inference, listed int) {
 	if slices.ContainsFunc(run.devices, func(d device) bool { return d.name == "NVIDIA Graphics Device" }) {
 		w.Notes = append(w.Notes, "the driver did not know the GPU's product name: NVIDIA Graphics Device")
 	}
