@@ -42,13 +42,24 @@ func flagError(c *cobra.Command, err error) error {
 		}
 		err = fmt.Errorf("%s %q: %s", name, record.RedactValue("", value.GetValue()), want) // --ssh USER:PASSWORD@HOST
 	case errors.As(err, &absent):
-		var known []string
-		c.Flags().VisitAll(func(f *pflag.Flag) { known = append(known, f.Name) })
-		if name := document.Nearest(absent.GetSpecifiedName(), known); name != "" && len(absent.GetSpecifiedName()) > 1 {
+		if name := meantFlag(c.Flags(), absent.GetSpecifiedName()); name != "" {
 			err = fmt.Errorf("%w (did you mean --%s?)", err, name)
 		}
 	}
 	return usageError{fmt.Errorf("%w; see %s --help", err, c.CommandPath())}
+}
+
+// meantFlag returns the flag that the user may have meant by an unknown name, or "". The name of a format stands for --format.
+func meantFlag(fl *pflag.FlagSet, name string) string {
+	if format := fl.Lookup("format"); format != nil && slices.Contains(format.Annotations[valuesAnnotation], name) {
+		return "format " + name
+	}
+	if len(name) < 2 {
+		return ""
+	}
+	var known []string
+	fl.VisitAll(func(f *pflag.Flag) { known = append(known, f.Name) })
+	return document.Nearest(name, known)
 }
 
 // formatFlag registers --format, whose default is the first of formats.

@@ -106,7 +106,8 @@ func TestDidYouMean(t *testing.T) {
 		"run --lunches 3":       "did you mean --launches?",
 		"run --frobnicate-this": "unknown flag: --frobnicate-this; see",
 		"accept --out d":        "did you mean --output?",
-		"report --json":         "unknown flag: --json",
+		"report --json":         "unknown flag: --json (did you mean --format json?)",
+		"run --csv":             "did you mean --format csv?",
 		"version extra":         "takes no argument",
 	} {
 		refused(t, want, strings.Fields(args)...)
