@@ -306,15 +306,43 @@ func TestADamagedLogKeepsItsEvidence(t *testing.T) {
 func TestALogLosesOnlyItsDamagedNames(t *testing.T) {
 	dir := t.TempDir()
 	for _, name := range []string{"s\xfcd.log", "s\xf6d.log"} {
-		saveBytes(t, filepath.Join(dir, "logs", name), logOfPair(48, "s\xfcd-1", "s\xf6d-1"))
+		saveBytes(t, filepath.Join(dir, "logs", name), logOfPair(48, "a1", "a\xff2"))
 	}
 	saveBytes(t, filepath.Join(dir, "logs", "whole.log"), logOfPair(48, "a1", "a2")) // beside it, the others must not count as extracts
 	out, status := byCommand("import FILE -o "+dir+"/results/r.jsonl.zst")(t, filepath.Join(dir, "logs"))
 	results := clitest.Results(t, dir)
-	if status != 0 || !strings.Contains(out, "line 2: ") || len(results) != 6 || results[0].Run == results[3].Run {
+	if status != 0 || !strings.Contains(out, "line 3: ") || len(results) != 6 || results[0].Run == results[3].Run {
 		t.Fatalf("status %d, %d results:\n%s", status, len(results), out)
 	}
 	if r := results[0]; r.Ranks != 2 || r.Nodes != 0 || r.Hosts != nil {
 		t.Errorf("%d ranks on %d nodes %q", r.Ranks, r.Nodes, r.Hosts)
+	}
+}
+
+// Without its hosts, a test would get the limit of one node, and a job would have no calls.
+func TestALogInACodePageIsRefused(t *testing.T) {
+	call := func(host string) string {
+		return host + ":7:7 [0] NCCL INFO AllReduce: opCount 0 sendbuff 0x1 recvbuff 0x2 count 1024 datatype 7 op 0 root 0 comm 0x3 " +
+			"[nranks=8] stream 0x4\n"
+	}
+	for _, c := range []struct {
+		command, text string
+		isRefused     bool
+	}{
+		{"report FILE --profile hgx-h100-ndr", logOfPair(48, "s\xfcd-1", "s\xf6d-1"), true},
+		{"report FILE", logOfPair(48, "a1", "a\xff2"), false},
+		{"report FILE", call("s\xfcd-1") + call("s\xfcd-2") + call("s\xfcd-1"), true},
+		{"report FILE", strings.Repeat(call("a1"), 20) + call("a\xff1") + call("\xffa1"), false},
+	} {
+		dir := t.TempDir()
+		saveBytes(t, filepath.Join(dir, "in.txt"), c.text)
+		saveBytes(t, filepath.Join(dir, "whole.log"), logOfPair(48, "a1", "a2"))
+		for _, path := range []string{filepath.Join(dir, "in.txt"), dir} {
+			out, status := byCommand(c.command)(t, path)
+			namesCause := strings.Contains(strings.Join(strings.Fields(out), " "), "save the file as UTF-8")
+			if c.isRefused && status != 1 || !c.isRefused && status != 0 || !namesCause {
+				t.Errorf("%s of %q in %s: status %d:\n%s", c.command, c.text, path, status, out)
+			}
+		}
 	}
 }

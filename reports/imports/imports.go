@@ -179,6 +179,9 @@ func (t *Text) addCalls(sink *parser.Sink, calls *nccllog.Calls) {
 	if t.IsOfNCCL = calls.HasMessages; sink.Records > 0 || len(sink.Runs) > 0 {
 		return
 	}
+	if calls.LacksHost {
+		sink.RefuseNames()
+	}
 	for _, doubt := range calls.Doubts() {
 		sink.Warn(0, "%s", doubt)
 	}

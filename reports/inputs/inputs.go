@@ -316,4 +316,9 @@ func (r *reader) storeFiles() error {
 }
 
 // isBlank reports whether a file is a text in which the parsers of results and logs have found nothing.
-func (f *File) isBlank() bool { return f.Text != nil && !f.Text.Own && f.Text.IsEmpty() }
+func (f *File) isBlank() bool {
+	return f.Text != nil && !f.Text.Own && f.Text.IsEmpty() && !f.hasBadNames()
+}
+
+// hasBadNames reports whether a file was refused for the names in its results or calls.
+func (f *File) hasBadNames() bool { return errors.Is(f.err, textio.ErrNotUTF8) }

@@ -199,7 +199,7 @@ func (s *search) readLogs(paths []string) error {
 func (f *File) isLog() bool {
 	t := f.Text
 	return t != nil && (t.Records > 0 || len(t.Runs) > 0 || t.Bad() || record.Worst(t.Findings) == record.Warn || t.Workload != nil ||
-		!t.Attachments.Empty())
+		!t.Attachments.Empty() || f.hasBadNames())
 }
 
 // withoutExtracts leaves out the logs that do not list their nodes if others do, because those are mostly extracts. One that shows

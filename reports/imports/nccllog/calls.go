@@ -29,10 +29,12 @@ type Calls struct {
 	workload.Tally
 	Processes   Processes
 	HasMessages bool // NCCL has logged at level INFO
+	LacksHost   bool // several calls have the same name that is not UTF-8, so that is no damage
 
 	shapes  map[string]shape // by "host:pid comm", because pointers repeat between processes, and pids between hosts
 	key     []byte
 	damaged int
+	lost    []string // the hosts of damaged calls that are not UTF-8
 	others  []string // the operations that are not counted
 	merged  bool     // Ray has replaced similar lines by one
 }
@@ -117,6 +119,7 @@ func (c *Calls) parseCall(head, name []byte, m fields) {
 	isWhole := isClosed && process > 0 && count >= 0 && count <= maxCallBytes && ranks >= 1 && ranks <= record.MaxRanks
 	if !isWhole || datatype < 0 || datatype > int64(reduce.F8E5M2) {
 		c.damaged++
+		c.noteHost(lineprefix.ParseOrigin(head, "").DamagedHost)
 		return
 	}
 	c.merged = c.merged || bytes.Contains(m.rest, []byte("[repeated "))
@@ -132,6 +135,14 @@ func (c *Calls) parseCall(head, name []byte, m fields) {
 	case op != "" && size > 0 && ranks > 1:
 		gpu, nodes := c.locate(process, device, int(ranks))
 		c.Add(gpu, workload.Case{Op: op, Dtype: dtype.String(), Bytes: size * blocks, Ranks: int(ranks), Nodes: nodes, Calls: 1})
+	}
+}
+
+// noteHost sets LacksHost. name is nil unless the host of a damaged call is not UTF-8.
+func (c *Calls) noteHost(name []byte) {
+	c.LacksHost = c.LacksHost || slices.Contains(c.lost, string(name))
+	if name != nil && len(name) <= maxName && len(c.lost) < maxShown {
+		c.lost = append(c.lost, string(name))
 	}
 }
 

@@ -364,7 +364,7 @@ func (j *report) emit(s *parser.Sink, cut bool) {
 		}
 		blk.devices = c.allDevices()
 		for i, d := range blk.devices {
-			blk.devices[i].lacksHost = s.SkipsHost(blk.line, d.host)
+			blk.devices[i].lacksHost = s.SkipsHostOfRank(blk.line, d.host)
 		}
 	}
 	blk.op, blk.rows, blk.validations, blk.averages, blk.err = j.op, j.rows, j.validations, j.averages, j.err

@@ -221,7 +221,7 @@ func (s *Reader) parseSetup(t []byte) bool {
 		return true
 	}
 	if d, ok := parseDevice(t); ok {
-		d.lacksHost = s.SkipsHost(s.LineNo, d.host)
+		d.lacksHost = s.SkipsHostOfRank(s.LineNo, d.host)
 		blk := s.block
 		if d.rank == 0 {
 			blk = s.blockFor(onRank0)

@@ -87,6 +87,7 @@ type Sink struct {
 	err      error
 	warnings textio.Warnings
 	held     int
+	hostless int // ranks whose host was skipped
 	fields   [token.MaxFields][]byte
 }
 
@@ -109,7 +110,7 @@ func (s *Sink) Emit(line int, r *record.Result) {
 	s.err = s.emit(*r)
 }
 
-// Err returns the error of the receiver of the records. Reading stops after such an error.
+// Err returns the error of the receiver of the records, or of [Sink.RefuseNames]. Reading stops after such an error.
 func (s *Sink) Err() error { return s.err }
 
 // Warn records a warning about a line, or about the whole text if line is 0.
@@ -132,6 +133,25 @@ func (s *Sink) SkipsHost(line int, host string) bool {
 		s.Warn(0, "skipped a host: %v", err)
 	}
 	return err != nil
+}
+
+// SkipsHostOfRank is [Sink.SkipsHost] for a list of ranks, which decides a test's nodes and so its limits. One such line may be
+// damage. With more, the names have another encoding.
+func (s *Sink) SkipsHostOfRank(line int, host string) bool {
+	if !s.SkipsHost(line, host) {
+		return false
+	}
+	if s.hostless++; s.hostless > 1 {
+		s.RefuseNames()
+	}
+	return true
+}
+
+// RefuseNames refuses the text if it has a name that is not UTF-8.
+func (s *Sink) RefuseNames() {
+	if s.err == nil && s.BadName != nil {
+		s.err = fmt.Errorf("%s: %w", s.Name, s.BadName)
+	}
 }
 
 // FileName returns the name of the text as valid UTF-8, for records. Escapes keep the runs of two files apart.
