@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -128,7 +129,8 @@ func (c *clusterFlags) applyEnvAndConfig(fl *pflag.FlagSet) error {
 	if os.Getenv(ncclenv.SocketIfnameName) != "" {
 		delete(file, "iface") // the environment wins
 	}
-	for name, set := range c.settings(fl) {
+	setters := c.settings(fl)
+	for _, name := range slices.Sorted(maps.Keys(setters)) {
 		if fl.Changed(name) || name == "join" && other {
 			continue
 		}
@@ -139,7 +141,7 @@ func (c *clusterFlags) applyEnvAndConfig(fl *pflag.FlagSet) error {
 		if value == "" {
 			continue
 		}
-		if err := set(value); err != nil {
+		if err := setters[name](value); err != nil {
 			return usageError{fmt.Errorf("%s is %q: %w", from, value, err)}
 		}
 		c.from[name] = from

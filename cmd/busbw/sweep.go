@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -230,8 +231,8 @@ func storedFlags(fl *pflag.FlagSet) map[string][]string {
 // restoreFlags sets the flags that a manifest stores, unless the command line sets them.
 func restoreFlags(m *measure.Manifest, fl *pflag.FlagSet) error {
 	ofOtherSource := flagsOfOtherSources(fl)
-	for name, values := range m.Flags {
-		f := fl.Lookup(name)
+	for _, name := range slices.Sorted(maps.Keys(m.Flags)) {
+		f, values := fl.Lookup(name), m.Flags[name]
 		if f == nil || isUnstoredFlag(name) || len(values) == 0 {
 			return fmt.Errorf("%s: invalid stored flag %q", store.SweepManifest, name)
 		}

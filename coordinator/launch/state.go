@@ -142,7 +142,8 @@ func (s *NodeState) InUse(before *NodeState) string {
 	for name := range s.Traffic {
 		rdma = rdma || strings.Contains(name, ":")
 	}
-	for name, now := range s.Traffic {
+	for _, name := range slices.Sorted(maps.Keys(s.Traffic)) {
+		now := s.Traffic[name]
 		had, ok := before.Traffic[name]
 		if !ok || now.Bytes < had.Bytes || rdma != strings.Contains(name, ":") {
 			continue

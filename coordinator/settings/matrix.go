@@ -286,7 +286,7 @@ func (m *Matrix) validate() error {
 		return fmt.Errorf("%s: %w", textfmt.Clean(strings.Join(foreign, ", "), 300), why)
 	}
 	for _, e := range m.Exclude {
-		for k := range e {
+		for _, k := range slices.Sorted(maps.Keys(e)) {
 			if !slices.Contains(axes, m.variableName(k)) {
 				return fmt.Errorf("exclude: %s is not in the matrix", k)
 			}
@@ -417,8 +417,8 @@ func (m *Matrix) effective(env map[string]string) (values map[string]string, err
 			return nil, err
 		}
 	}
-	for k, v := range env {
-		switch {
+	for _, k := range slices.Sorted(maps.Keys(env)) {
+		switch v := env[k]; {
 		case m.Engine != record.NCCLEngine && !IsOption(k), v == "" && !IsVariable(k):
 		case len(v) >= maxNCCLValue || strings.Contains(v, "\x00"):
 			return nil, fmt.Errorf("%s has a value of %d bytes: expected fewer than %d, and no NUL byte", k, len(v), maxNCCLValue)
@@ -434,7 +434,7 @@ func (m *Matrix) effective(env map[string]string) (values map[string]string, err
 // Effective validates the stored settings of a variant and returns their effective values.
 func Effective(engine string, settings map[string]string) (map[string]string, error) {
 	m := &Matrix{Engine: engine}
-	for k := range settings {
+	for _, k := range slices.Sorted(maps.Keys(settings)) {
 		if err := m.checkName(k); err != nil && engine == record.NCCLEngine && !isSameInAllVariants(k) {
 			return nil, fmt.Errorf("%s: %w", textfmt.Clean(k, 64), err)
 		}
