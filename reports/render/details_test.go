@@ -50,7 +50,8 @@ func TestHTMLDetails(t *testing.T) {
 		{Leaf: "leaf0", Nodes: []string{"gpu001", "gpu002"}, UplinkGBps: 768, Ratio: 2}, {Nodes: []string{"gpu003"}, UplinkGBps: 384},
 	}}
 	a := conclusion.Acceptance{Verdict: record.Fail, Nodes: []conclusion.NodeVerdict{{Node: "gpu002", Verdict: record.Fail}},
-		Details: record.Details{NodeTable: table, Uplinks: uplinks}}
+		Conclusion: conclusion.WithVerdict(record.Fail, "1 of 2 nodes failed (gpu002)"),
+		Details:    record.Details{NodeTable: table, Uplinks: uplinks}}
 	page := pageWith(t, nil, conclusion.Attachments{Accepted: []conclusion.Acceptance{a}},
 		"Oversubscribed 2:1", "bisection bandwidth is 768", "<td>gpu001, gpu002</td>", "at least 384", "<td>—</td>", "fail: GPU 3")
 	if dir := os.Getenv("BUSBW_PAGES"); dir != "" {
