@@ -14,8 +14,8 @@ import (
 
 // advice returns what an operator acts on, without the warnings of a background: statuses, causes, fixes and confidences.
 func advice(r *accept.Report, b simcluster.Background) (lines []string) {
-	timeOfDay := regexp.MustCompile(`\d\d:\d\d:\d\d`) // of a slowdown
-	add := func(values ...any) { lines = append(lines, timeOfDay.ReplaceAllString(fmt.Sprintln(values...), "")) }
+	ofOnePlay := regexp.MustCompile(`\d\d:\d\d:\d\d|\S*/auto-profile\.yaml`) // the time of a slowdown, and the output directory
+	add := func(values ...any) { lines = append(lines, ofOnePlay.ReplaceAllString(fmt.Sprintln(values...), "")) }
 	isOther := func(symptom string) bool {
 		return !slices.ContainsFunc(b, func(f record.Finding) bool {
 			return strings.Contains(symptom, f.Got) || strings.Contains(symptom, f.ID)
