@@ -30,6 +30,18 @@ func helpText(t *testing.T, args ...string) string {
 	return out
 }
 
+func TestMainHelpBeginsWithTheMainCommands(t *testing.T) {
+	for _, args := range [][]string{nil, {"--help"}, {"-h"}, {"help"}} {
+		var listed []string
+		for _, row := range regexp.MustCompile(`(?m)^  ([a-z]+)  +[A-Z]`).FindAllStringSubmatch(helpText(t, args...), 6) {
+			listed = append(listed, row[1])
+		}
+		if got, want := strings.Join(listed, " "), "check run accept sweep plan report"; got != want {
+			t.Errorf("busbw %q lists %q first, expected %q", args, got, want)
+		}
+	}
+}
+
 func TestRunHelp(t *testing.T) {
 	out := helpText(t, "run", "--help")
 	if other := helpText(t, "help", "run"); other != out {

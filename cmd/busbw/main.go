@@ -106,12 +106,10 @@ type task struct {
 
 func tasks() []task {
 	return []task{
-		{"Form a cluster", []*cobra.Command{workerCommand(), membersCommand(), selftestCommand()}},
-		{"Accept nodes and find faults", []*cobra.Command{
-			acceptCommand(), profileCommand(), checkCommand(), topoCommand(), pairsCommand(), linkCommand(), mapCommand(), watchCommand(),
-		}},
-		{"Measure, tune and plan", []*cobra.Command{runCommand(), sweepCommand(), compareCommand(), planCommand()}},
-		{"Read results", []*cobra.Command{reportCommand(), importCommand(), resultsCommand()}},
+		{"Main commands", []*cobra.Command{checkCommand(), runCommand(), acceptCommand(), sweepCommand(), planCommand(), reportCommand()}},
+		{"Find faults", []*cobra.Command{topoCommand(), pairsCommand(), linkCommand(), mapCommand(), watchCommand(), selftestCommand()}},
+		{"Work with results", []*cobra.Command{compareCommand(), importCommand(), resultsCommand(), profileCommand()}},
+		{"Form a cluster", []*cobra.Command{workerCommand(), membersCommand()}},
 		{"About busbw", []*cobra.Command{versionCommand(), manCommand(), completionCommand()}},
 	}
 }
@@ -125,7 +123,8 @@ It judges the results against limits, and names the faulty part. A worker runs o
 the workers find each other by gossip. --ssh starts them for one command.
 
 Run "busbw help COMMAND" for details, and "busbw help nccl-variables" for the variables of NCCL.`,
-		Example: `  busbw run                                            # measure a small cluster on this machine
+		Example: `  busbw check                                          # check this machine
+  busbw run                                            # measure a small cluster on this machine
   busbw run --ssh a,b --engine nccl -e 1G              # measure NCCL on two nodes
   busbw accept --ssh 'gpu-[01-16]' --profile hgx-h100-ndr
   busbw sweep --ssh 'gpu-[01-16]' --env NCCL_ALGO=Ring,Tree
