@@ -54,6 +54,10 @@ func meantFlag(fl *pflag.FlagSet, name string) string {
 	if format := fl.Lookup("format"); format != nil && slices.Contains(format.Annotations[valuesAnnotation], name) {
 		return "format " + name
 	}
+	renamed := map[string]string{"for": "soak", "repeat": "soak", "history": "output"}
+	if current := renamed[name]; fl.Lookup(current) != nil {
+		return current
+	}
 	if len(name) < 2 {
 		return ""
 	}
@@ -158,10 +162,14 @@ func noArgs(cmd *cobra.Command, args []string) error {
 // furtherFiles accepts arguments only beside one of some flags that take files: a shell expands a pattern into both.
 func furtherFiles(flags ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 && !slices.ContainsFunc(flags, cmd.Flags().Changed) {
-			return usageError{fmt.Errorf("%s takes no argument, got %q; pass files with --%s", cmd.CommandPath(), args[0], flags[0])}
+		if len(args) == 0 || slices.ContainsFunc(flags, cmd.Flags().Changed) {
+			return nil
 		}
-		return nil
+		hint := "see " + cmd.CommandPath() + " --help"
+		if _, err := os.Stat(args[0]); err == nil || args[0] == "-" {
+			hint = "pass files with --" + flags[0]
+		}
+		return usageError{fmt.Errorf("%s takes no argument, got %q; %s", cmd.CommandPath(), args[0], hint)}
 	}
 }
 

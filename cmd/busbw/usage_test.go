@@ -108,6 +108,9 @@ func TestDidYouMean(t *testing.T) {
 		"accept --out d":        "did you mean --output?",
 		"report --json":         "unknown flag: --json (did you mean --format json?)",
 		"run --csv":             "did you mean --format csv?",
+		"watch --for 2h":        "did you mean --soak?",
+		"run all_reduce":        `got "all_reduce"; see busbw run --help`,
+		"run .":                 "pass files with --workload",
 		"version extra":         "takes no argument",
 	} {
 		refused(t, want, strings.Fields(args)...)
