@@ -83,7 +83,7 @@ func (r *remote) call(ctx context.Context, method, path string, in []byte, out a
 // callWithRetry is call for the first request to a worker. It retries while the connection breaks before a
 // response: busy machines drop connections. Requests are idempotent.
 func (r *remote) callWithRetry(ctx context.Context, method, path string, in []byte, out any) error {
-	for deadline := time.Now().Add(gossipDelay); ; {
+	for deadline := time.Now().Add(retryTimeout); ; {
 		err := r.call(ctx, method, path, in, out)
 		if err == nil || !isConnectionBroken(err) || time.Now().After(deadline) {
 			return err
@@ -96,20 +96,17 @@ func (r *remote) callWithRetry(ctx context.Context, method, path string, in []by
 	}
 }
 
-// gossipDelay is how long gossip may take to announce a new member. Three rounds of 200 ms reach a few dozen
-// members, twelve rounds tens of thousands.
-const gossipDelay = 10 * time.Second
+// retryTimeout is how long callWithRetry tries.
+const retryTimeout = 10 * time.Second
 
-// isConnectionBroken reports whether a connection ended before the response. A server that rejects a certificate
-// closes while the request is in flight, so its alert may be lost: in TLS 1.3 the client considers the handshake
-// complete by then (RFC 8446).
+// isConnectionBroken reports whether a connection ended before the response.
 func isConnectionBroken(err error) bool {
 	for _, e := range []error{io.EOF, io.ErrUnexpectedEOF, syscall.EPIPE, syscall.ECONNRESET, net.ErrClosed} {
 		if errors.Is(err, e) {
 			return true
 		}
 	}
-	return cluster.IsCertificateRejected(err)
+	return false
 }
 
 // send returns the response if its status is 2xx, or that of a requested upgrade.
@@ -173,7 +170,7 @@ func netHint(err error) string {
 	case errors.Is(err, cluster.ErrUnknownMember):
 		return "another process answers at its address (was the worker restarted?)"
 	case cluster.IsCertificateRejected(err):
-		return "its worker does not know this coordinator (check that UDP gossip reaches it)"
+		return "its worker rejects this coordinator (was the secret replaced?)"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "its worker does not listen any more"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):

@@ -322,7 +322,7 @@ func (s *Session) ping(i int, every, timeout time.Duration) {
 // reportLost reports a lost worker with the same message, whether the event stream or a command failed first.
 func (s *Session) reportLost(i int, err error) {
 	text := strings.TrimPrefix(err.Error(), s.remotes[i].name+": ") // the Job adds the node's name
-	if isConnectionBroken(err) && !cluster.IsCertificateRejected(err) || errors.Is(err, syscall.ECONNREFUSED) {
+	if isConnectionBroken(err) || errors.Is(err, syscall.ECONNREFUSED) {
 		text = "its worker ended the connection (killed, or its machine is down)"
 	}
 	s.deliver(Event{Node: i, Kind: EventLost, Error: &Fault{Node: i, Rank: -1, Peer: -1, Text: text, Unreachable: true}})
