@@ -114,13 +114,13 @@ func (r *Rank) compile(c Case) (*Program, error) {
 		return nil, err
 	}
 	p.forwards = p.forwardsAfterWait()
-	if r.dev == nil && (!p.forwards || !r.hub.oversubscribed && !r.hub.Beside) { // otherwise other ranks may have to steal its steps
+	if mayBeStolen := p.forwards && r.hub.sharesCPUs(); r.dev == nil && !mayBeStolen {
 		p.fast = p.findFastPath()
 	}
 	if c.Schedule.Shape().Line {
 		p.linkNextChunks()
 	}
-	if r.wire != nil && r.wire.expecter != nil && len(r.shared.ranks) == 1 && r.dev == nil {
+	if linkPreposts := r.wire != nil && r.wire.expecter != nil; linkPreposts && len(r.shared.ranks) == 1 && r.dev == nil {
 		p.preposted = p.findPreposted()
 	}
 	return p, nil
@@ -133,7 +133,9 @@ func (c *compiler) tracePeers() error {
 	for i := range s.Len(c.me) {
 		t := s.Step(c.me, i)
 		q := int(t.Peer)
-		if q < 0 || q >= c.p.ranks || q == c.me || t.Chunk < 0 || int(t.Chunk) >= len(c.writer) {
+		peerExists := q >= 0 && q < c.p.ranks && q != c.me
+		chunkExists := t.Chunk >= 0 && int(t.Chunk) < len(c.writer)
+		if !peerExists || !chunkExists {
 			return fmt.Errorf("step %d: peer %d chunk %d does not exist", i, t.Peer, t.Chunk)
 		}
 		if c.peers[q] != nil {
@@ -390,7 +392,8 @@ func (c *compiler) emitLocalCopies() {
 	for chunk := range c.final {
 		in, out := c.c.place(c.me, chunk)
 		inBoth := in.Where == schedule.In && out.Where == schedule.Out && out.Len != 0
-		if !inBoth || c.final[chunk].written > 0 || c.copied[chunk] || c.aliased(int32(chunk)) {
+		isFilled := c.final[chunk].written > 0 || c.copied[chunk]
+		if !inBoth || isFilled || c.aliased(int32(chunk)) {
 			continue
 		}
 		f, n := c.ownRef(int32(chunk), schedule.In)

@@ -13,9 +13,12 @@ import (
 // slicesBroadcast reports whether the case is such a broadcast, and large enough to slice.
 func (r *Rank) slicesBroadcast(c *Case) bool {
 	n := len(r.team.Global)
-	return c.Op == schedule.Broadcast && n > 1 && len(r.shared.ranks) == n && r.dev == nil && !r.hub.oversubscribed && !r.hub.Beside &&
-		c.Schedule.Shape().Chunks() == 1 && c.Schedule.Len(c.Root) == n-1 &&
-		c.Count*int64(c.Dtype.Size()) >= int64(n)*r.hub.sizes.slice
+	inOneProcess := n > 1 && len(r.shared.ranks) == n
+	if c.Op != schedule.Broadcast || !inOneProcess || r.dev != nil || r.hub.sharesCPUs() {
+		return false
+	}
+	isDirect := c.Schedule.Shape().Chunks() == 1 && c.Schedule.Len(c.Root) == n-1
+	return isDirect && c.Count*int64(c.Dtype.Size()) >= int64(n)*r.hub.sizes.slice
 }
 
 // emitSlicedBroadcast waits for all ranks, copies this rank's slice to all of them, and waits for the other slices.
@@ -47,9 +50,12 @@ const minDeviceSplit = 128 << 10
 // Unsliced, it would move (n-1)S over the root's links and nothing over the others.
 func (r *Rank) slicesOnDevices(c *Case) bool {
 	n := len(r.team.Global)
-	return r.dev != nil && (c.Op == schedule.Broadcast || c.Op == schedule.Reduce) && n > 2 && len(r.shared.ranks) == n &&
-		c.Schedule.Len(c.Root) == (n-1)*c.Schedule.Shape().Chunks() &&
-		c.Count*int64(c.Dtype.Size()) >= minDeviceSplit
+	arePeerGPUs := r.dev != nil && n > 2 && len(r.shared.ranks) == n
+	if !arePeerGPUs || c.Op != schedule.Broadcast && c.Op != schedule.Reduce {
+		return false
+	}
+	isDirect := c.Schedule.Len(c.Root) == (n-1)*c.Schedule.Shape().Chunks()
+	return isDirect && c.Count*int64(c.Dtype.Size()) >= minDeviceSplit
 }
 
 // emitDeviceSlices gives each rank but the root a slice, so that no GPU sends or receives more than S. In a

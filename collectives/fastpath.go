@@ -40,7 +40,9 @@ func (p *Program) findFastPath() *fastPath {
 	}
 	b.after = take(opAwaitSteps)
 	allEager := p.eagerOnly && !p.sharesTasks && len(b.before)+len(b.after) == 0
-	sliced := !p.eagerOnly && len(b.sends)+len(b.recvs) == 0 && b.task != nil && len(b.before) == p.ranks-1 && len(b.after) == p.ranks-1
+	awaitsAllRanks := len(b.before) == p.ranks-1 && len(b.after) == p.ranks-1
+	hasOnlyTask := b.task != nil && len(b.sends)+len(b.recvs) == 0
+	sliced := !p.eagerOnly && hasOnlyTask && awaitsAllRanks
 	if len(code) > 0 || !allEager && !sliced {
 		return nil
 	}
@@ -50,7 +52,11 @@ func (p *Program) findFastPath() *fastPath {
 // usesFastPath reports whether to take the fast path. Large results that bypass the caches are faster if waiting
 // ranks help.
 func (p *Program) usesFastPath() bool {
-	return p.fast != nil && (p.cached || !p.sharesTasks && (p.fast.task == nil || !p.fast.task.stream))
+	if p.fast == nil || p.cached {
+		return p.fast != nil
+	}
+	bypassesCaches := p.fast.task != nil && p.fast.task.stream
+	return !p.sharesTasks && !bypassesCaches
 }
 
 // runEager runs the fast path of an eagerOnly program. It computes the operand addresses while the messages are in

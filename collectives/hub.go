@@ -97,6 +97,9 @@ func NewHub(ranks int, abort *transport.Abort) *Hub {
 	return h
 }
 
+// sharesCPUs reports whether a rank may have to wait for its CPU.
+func (h *Hub) sharesCPUs() bool { return h.oversubscribed || h.Beside }
+
 // join returns the team's shared state, and creates it for the first member. A team that is created again continues
 // with its old state.
 func (h *Hub) join(t Team) *teamState {

@@ -55,7 +55,8 @@ func (p *Program) fits(b *Buffers) bool {
 // overlaps reports whether In and Out overlap although the case is out of place.
 func (p *Program) overlaps(in, out uintptr) bool {
 	inBytes, outBytes := uintptr(p.need[schedule.In]), uintptr(p.need[schedule.Out])
-	return in < out+outBytes && out < in+inBytes && !p.c.InPlace && inBytes > 0 && outBytes > 0
+	intersect := in < out+outBytes && out < in+inBytes
+	return intersect && !p.c.InPlace && min(inBytes, outBytes) > 0
 }
 
 // bufferError returns the error for buffers that fail fits or overlaps.
