@@ -103,7 +103,11 @@ func plantedSweepOn(t *testing.T, c tunableCluster, args string) string {
 	return simulatedPage(t, func(_ *testing.T, screen *strings.Builder) error {
 		f := &sweepFlags{caseFlags: newCaseFlags()}
 		cmd := f.newCommand()
-		if err := cmp.Or(cmd.ParseFlags(words(args + " -n 2 -w 1 --seed 1")[0]), f.plan(cmd.Flags())); err != nil {
+		err := cmd.ParseFlags(words(args + " -n 2 -w 1")[0])
+		if f.Manifest.Seed = 1; f.resume != "" {
+			err = cmp.Or(err, f.loadResumed(cmd.Flags()))
+		}
+		if err := cmp.Or(err, f.plan(cmd.Flags())); err != nil {
 			return err
 		}
 		f.Margin = 0.02
@@ -245,6 +249,19 @@ func TestAGridFindsTheGainOfOneVariable(t *testing.T) {
 		if screen = plantedSweepHere(t, 2, next[1]); !strings.Contains(screen, advice) {
 			t.Errorf("%s: expected %q in\n%s", next[0], advice, screen)
 		}
+	}
+}
+
+// The lines name the operation, as in allreduce:Tree, so they differ from the setting that the stored launches had.
+func TestResumedSweepConfirmsItsLines(t *testing.T) {
+	want := "use the printed shell lines"
+	plantedSweep(t, 2, "--join 10.0.0.1 --secret-file key --engine nccl --env NCCL_ALGO=Tree --sizes 96M,128M")
+	if err := os.RemoveAll("sweep/confirm-01"); err != nil {
+		t.Fatal(err)
+	}
+	screen := plantedSweepHere(t, 2, "--resume sweep")
+	if !strings.Contains(screen, want) || strings.Contains(screen, "NOT confirmed") {
+		t.Errorf("expected %q in\n%s", want, screen)
 	}
 }
 

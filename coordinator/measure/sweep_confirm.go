@@ -144,9 +144,13 @@ func (s *sweep) advisedWorkload(a *compare.Advice) workload {
 	req := *w.req
 	req.Tuner, req.NCCL = a.Rules, maps.Clone(req.NCCL)
 	for name, value := range s.advisedVariant(a.Setting).Settings {
-		if req.NCCL != nil && settings.IsVariable(name) {
-			req.NCCL[name] = value
+		if req.NCCL == nil || !settings.IsVariable(name) {
+			continue
 		}
+		if req.NCCL[name] != value { // as allreduce:Tree, where the stored launches had Tree
+			w.varied = append(slices.Clip(w.varied), name)
+		}
+		req.NCCL[name] = value
 	}
 	w.req = &req
 	return w
