@@ -115,7 +115,7 @@ func (f *compareFlags) judge(out, errs io.Writer, args []string, gate *compare.G
 	inputs.MakeLabelsUnique(sides, from)
 	noteOmittedNetwork(errs, from)
 	collectSooner(len(sides[0].Samples))
-	c, err := compare.Inputs(sides, o)
+	c, err := compare.Compare(sides, o)
 	if f.failIf != "" && errors.Is(err, compare.ErrLost) {
 		return failGate(errs, gate, textfmt.SanitizeText(err.Error()))
 	}

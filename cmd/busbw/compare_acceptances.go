@@ -88,10 +88,7 @@ func (f *compareFlags) compareAcceptances(out, errs io.Writer, pair *acceptanceP
 
 // writeMeasurements compares every measurement of two acceptances, in a format for programs.
 func (f *compareFlags) writeMeasurements(out io.Writer, pair *acceptancePair, o compare.CompareOptions) error {
-	var sides []compare.Side
-	for _, s := range pair.reports {
-		sides = append(sides, compare.Side{Label: s.Label, Results: s.Results})
-	}
+	sides := sliceutil.Map(pair.reports, func(s diff.Side) compare.Input { return compare.NewInput(s.Label, s.Results) })
 	c, err := compare.Compare(sides, o)
 	if err != nil {
 		return err

@@ -103,12 +103,7 @@ var ErrNothingInCommon = errors.New("nothing in common")
 // as an algorithm or a setting, splits that case into several rows. Hosts do so only if they have enough launches.
 // What differs only between sides is the subject of the comparison, and is listed in Differ.
 // Compare fails with ErrNothingInCommon, or if a side has no results.
-func Compare(sides []Side, o CompareOptions) (*Comparison, error) {
-	return Inputs(sliceutil.Map(sides, Side.Input), o)
-}
-
-// Inputs is [Compare] for samples, such as those of a [Pool].
-func Inputs(sides []Input, o CompareOptions) (*Comparison, error) {
+func Compare(sides []Input, o CompareOptions) (*Comparison, error) {
 	c := &Comparison{Margin: o.Margin}
 	sides = sliceutil.Map(sides, func(s Input) Input { return Input{s.Label, slices.Clone(s.Samples)} }) // they are changed below
 	for _, s := range sides {
@@ -291,20 +286,14 @@ func groupByCase(sides []Input, apart []string) (cases map[string][][]Sample, or
 	return cases, order
 }
 
-// Side is the baseline or one variant of a comparison: the records of one or more files.
-type Side struct {
-	Label   string
-	Results []record.Result
-}
-
-// An Input is a side as a comparison works on it.
+// An Input is one side of a comparison, the baseline or a variant: the records of one or more files.
 type Input struct {
 	Label   string
 	Samples []Sample
 }
 
-// Input returns samples that refer to the records of s.
-func (s Side) Input() Input { return Input{s.Label, samplesOf(s.Results)} }
+// NewInput returns an input whose samples refer to results. Those of a [Pool] take less memory.
+func NewInput(label string, results []record.Result) Input { return Input{label, samplesOf(results)} }
 
 // SideInfo summarizes a side.
 type SideInfo struct {
@@ -358,7 +347,7 @@ func splitBySetting(sides []Input, apart []string) (parts []Input) {
 // compareParts compares the sides from splitBySetting, and adds a warning that explains them.
 func compareParts(parts []Input, nodes []NodeRow, o CompareOptions) (*Comparison, error) {
 	o.History = nil // the first part is only one of its settings
-	c, err := Inputs(parts, o)
+	c, err := Compare(parts, o)
 	if err == nil {
 		c.Nodes = nodes
 		c.Warnings = slices.Insert(c.Warnings, 0,

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/testkit/goldentest"
@@ -44,9 +45,23 @@ func twoSettings() []Side {
 	return []Side{{"one channel", a}, {"four channels", b}}
 }
 
+// A Side is an Input whose records a test can still change.
+type Side struct {
+	Label   string
+	Results []record.Result
+}
+
+func inputsOf(sides []Side) []Input {
+	return sliceutil.Map(sides, func(s Side) Input { return NewInput(s.Label, s.Results) })
+}
+
+func compareSides(sides []Side, o CompareOptions) (*Comparison, error) {
+	return Compare(inputsOf(sides), o)
+}
+
 func mustCompare(t *testing.T, sides []Side, o CompareOptions) *Comparison {
 	t.Helper()
-	c, err := Compare(sides, o)
+	c, err := compareSides(sides, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +144,7 @@ func TestCompareFindsItsRows(t *testing.T) {
 	if len(c.Rows) != 1 || c.Rows[0].With["algorithm"] != "double_tree" || c.Sides[0].Only != 1 {
 		t.Errorf("%+v: expected tree beside tree, and ring alone", c)
 	}
-	if _, err := Compare([]Side{{"a", simulatedRun(r, "a", 6, 8, 1)}, {"b", simulatedRun(r, "b", 6, 16, 1)}},
+	if _, err := compareSides([]Side{{"a", simulatedRun(r, "a", 6, 8, 1)}, {"b", simulatedRun(r, "b", 6, 16, 1)}},
 		CompareOptions{}); !errors.Is(err, ErrNothingInCommon) ||
 		!strings.Contains(err.Error(), "16 B in b") {
 		t.Errorf("error %v; expected that the sizes differ", err)
@@ -208,7 +223,7 @@ func TestCompareKeepsSecrets(t *testing.T) {
 // Comparing a run with itself gives a warning.
 func TestCompareWithItself(t *testing.T) {
 	run := recordtest.TwoNodeRun()
-	c, err := Compare([]Side{{"a", run}, {"b", run}}, CompareOptions{})
+	c, err := compareSides([]Side{{"a", run}, {"b", run}}, CompareOptions{})
 	if err != nil || !strings.Contains(strings.Join(c.Warnings, "\n"), "1 launch in common") {
 		t.Errorf("%v, %q", err, c.Warnings)
 	}
@@ -437,7 +452,7 @@ func TestCompareNamesItsRow(t *testing.T) {
 // A comparison of imports explains their times, and shows no size 0 for tests that hung.
 func TestCompareImports(t *testing.T) {
 	hung := recordtest.Imported(func(r *record.Result) { r.Bytes, r.Seconds, r.Error = 0, nil, "no row" })
-	c, err := Compare([]Side{{"a", []record.Result{recordtest.Imported(func(*record.Result) {}), hung}},
+	c, err := compareSides([]Side{{"a", []record.Result{recordtest.Imported(func(*record.Result) {}), hung}},
 		{"b", []record.Result{recordtest.Imported(func(r *record.Result) { r.Run = "log#2" }), hung}}}, CompareOptions{Margin: 0.02})
 	if err != nil {
 		t.Fatal(err)
@@ -457,7 +472,7 @@ func TestCompareImports(t *testing.T) {
 // The error for sides with nothing in common prints a missing value as "unknown".
 func TestNothingInCommonNamesUnknownValues(t *testing.T) {
 	a, b := recordtest.Sample("intra", "ring", 2, 8, 1e-6), recordtest.Sample("", "ring", 2, 8, 1e-6)
-	_, err := Compare([]Side{{Label: "a", Results: []record.Result{a}}, {Label: "b", Results: []record.Result{b}}},
+	_, err := compareSides([]Side{{Label: "a", Results: []record.Result{a}}, {Label: "b", Results: []record.Result{b}}},
 		CompareOptions{Margin: 0.02})
 	if err == nil || !strings.Contains(err.Error(), "scope is intra in a and unknown in b") {
 		t.Errorf("%v", err)
@@ -496,7 +511,7 @@ func TestScheduleIsADifference(t *testing.T) {
 	old := recordtest.Sample("global", "ring", 16, 1<<30, 40e-3)
 	today := recordtest.Sample("global", "ring", 16, 1<<30, 5e-3)
 	today.Run, today.Schedules, today.NICs = "today", record.ScheduleVersion, &record.NICUse{Used: 8, Available: 8, Rails: 8}
-	c, err := Compare([]Side{{Label: "old", Results: []record.Result{old}}, {Label: "today", Results: []record.Result{today}}},
+	c, err := compareSides([]Side{{Label: "old", Results: []record.Result{old}}, {Label: "today", Results: []record.Result{today}}},
 		CompareOptions{})
 	if err != nil {
 		t.Fatal(err)
@@ -538,7 +553,7 @@ func TestWhatSeparatesCases(t *testing.T) {
 		"type": func(r *record.Result) { r.Dtype = "half" }, "reduction": func(r *record.Result) { r.Redop = "max" },
 	} {
 		other := taking(1, ofRoot(0), edit)
-		if _, err := Compare([]Side{{"a", records{base}}, {"b", records{other}}}, CompareOptions{}); !errors.Is(err, ErrNothingInCommon) {
+		if _, err := compareSides([]Side{{"a", records{base}}, {"b", records{other}}}, CompareOptions{}); !errors.Is(err, ErrNothingInCommon) {
 			t.Errorf("another %s: %v", name, err)
 		}
 		both := records{base, other}
@@ -600,7 +615,7 @@ func TestUpToSixteenSettingsBecomeSides(t *testing.T) {
 		"17 settings":                     settings(16),
 		"only the second setting matches": {taking(1, ofBytes(4)), taking(1, ofBytes(4), asTree), taking(1, asTree)},
 	} {
-		if _, err := Compare([]Side{{"a", results}, other}, CompareOptions{}); !errors.Is(err, ErrNothingInCommon) {
+		if _, err := compareSides([]Side{{"a", results}, other}, CompareOptions{}); !errors.Is(err, ErrNothingInCommon) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

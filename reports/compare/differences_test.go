@@ -173,7 +173,7 @@ func TestOtherNamesOfTheHostsAreNoDifference(t *testing.T) {
 		before, after := recordtest.Sample(record.GlobalScope, "ring", 2, 1024, 1), recordtest.Sample(record.GlobalScope, "ring", 2, 1024, 1)
 		before.Hosts, after.Hosts = []string{"a", "b"}, []string{"10.0.0.1", "10.0.0.2"}
 		after.HostNames = map[string]string{"10.0.0.1": c.first, "10.0.0.2": c.second}
-		got, err := Compare([]Side{{"before", []record.Result{before}}, {"after", []record.Result{after}}}, CompareOptions{})
+		got, err := compareSides([]Side{{"before", []record.Result{before}}, {"after", []record.Result{after}}}, CompareOptions{})
 		if err != nil || got.differsIn("hosts") != c.differs {
 			t.Errorf("%s and %s: %v; want a difference: %t", c.first, c.second, err, c.differs)
 		}
@@ -184,7 +184,7 @@ func TestAnUnnamedNodeMayBeAnyNode(t *testing.T) {
 	for first, differs := range map[string]bool{record.UnnamedNode: false, "gpu1": true} {
 		before, after := recordtest.Sample(record.IntraScope, "ring", 2, 1024, 1), recordtest.Sample(record.IntraScope, "ring", 2, 1024, 1)
 		before.Hosts, after.Hosts = []string{first}, []string{"gpu2"}
-		got, err := Compare([]Side{{"before", []record.Result{before}}, {"after", []record.Result{after}}}, CompareOptions{})
+		got, err := compareSides([]Side{{"before", []record.Result{before}}, {"after", []record.Result{after}}}, CompareOptions{})
 		if err != nil || got.differsIn("hosts") != differs {
 			t.Errorf("%s: %v; want a difference: %t", first, err, differs)
 		}

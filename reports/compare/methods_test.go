@@ -120,7 +120,7 @@ func TestNothingInCommonNamesTheRanks(t *testing.T) {
 		"the test has 8 ranks on 4 nodes in A and 4 ranks on 2 nodes in B; scope is global in A and intra in B": {
 			grouped("global", 4, 1, 8), grouped("intra", 2, 2, 2)},
 	} {
-		_, err := Compare([]Side{{"A", records{taking(1, asLog, c[0])}}, {"B", records{taking(1, asTwin, c[1])}}}, CompareOptions{})
+		_, err := compareSides([]Side{{"A", records{taking(1, asLog, c[0])}}, {"B", records{taking(1, asTwin, c[1])}}}, CompareOptions{})
 		if !errors.Is(err, ErrNothingInCommon) || err.Error() != "nothing in common: "+want {
 			t.Errorf("%v, want %s", err, want)
 		}

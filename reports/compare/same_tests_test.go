@@ -41,7 +41,7 @@ func TestALogMatchesTheRunThatReproducesIt(t *testing.T) {
 				log.Redop = ""
 			}
 			for _, sides := range [][]Side{{{"log", records{log}}, {"run", records{run}}}, {{"run", records{run}}, {"log", records{log}}}} {
-				got, err := Compare(sides, CompareOptions{})
+				got, err := compareSides(sides, CompareOptions{})
 				if err != nil || len(got.Rows) != 1 || got.Rows[0].Cells[1].Change == nil {
 					t.Fatalf("%s, %s: %v", op, scope, err)
 				}

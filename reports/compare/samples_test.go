@@ -15,7 +15,6 @@ import (
 )
 
 func sampleOf(r *record.Result) *Sample { return new(newSample(r)) }
-func inputsOf(sides []Side) []Input     { return sliceutil.Map(sides, Side.Input) }
 func bySideOf(all []records) [][]Sample { return sliceutil.Map(all, samplesOf) }
 
 // noisyNight returns six launches of two sizes, with every value that a launch measures.
@@ -66,7 +65,7 @@ func TestPooledNightsShareTheirSettingsAndCompareTheSame(t *testing.T) {
 		}
 		today := noisyNight(random, 9, 1.12, c.edit)
 		judge := func(baseline, variant []Sample) (string, Gate) {
-			c, err := Inputs([]Input{{"a", baseline}, {"b", variant}}, CompareOptions{Margin: 0.02, Gated: true, History: history})
+			c, err := Compare([]Input{{"a", baseline}, {"b", variant}}, CompareOptions{Margin: 0.02, Gated: true, History: history})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -34,7 +34,7 @@ func TestJobByNode(t *testing.T) {
 			Seconds: []float64{got}, Hosts: []string{host}, Source: record.FromTraining})
 	}
 	sides := []Side{{Label: "test", Results: []record.Result{test}}, job}
-	c, err := Compare(sides, CompareOptions{})
+	c, err := compareSides(sides, CompareOptions{})
 	if err != nil || len(c.Nodes) != 300 {
 		t.Fatalf("%+v, %v", c, err)
 	}
@@ -78,7 +78,7 @@ func TestAlgorithmIsOneDifference(t *testing.T) {
 				Config: map[string]string{"NCCL_ALGO": algo, "NCCL_PROTO": proto}}}}
 	}
 	for proto, want := range map[string]string{"LL": "", "Simple": "2 respects (algorithm, NCCL_PROTO)"} {
-		c, err := Compare([]Side{side("ring", "LL"), side("tree", proto)}, CompareOptions{})
+		c, err := compareSides([]Side{side("ring", "LL"), side("tree", proto)}, CompareOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -122,12 +122,12 @@ func Tune(trials []Trial, twice []record.Result, margin float64) (*Tuning, error
 	t := &Tuning{Margin: margin}
 	var sides []Input
 	for _, tr := range trials {
-		side := Input{tr.Name, samplesOf(tr.Results)}
+		side := NewInput(tr.Name, tr.Results)
 		t.Settings = append(t.Settings, Tried{Name: tr.Name, Lines: tr.Lines, Unsafe: tr.Unsafe, caution: tr.Caution,
 			Cost: costOf(side.Samples), changed: changedVariables(trials[0].Results, tr.Results)})
 		sides = append(sides, side)
 	}
-	sides = append(sides, Input{"A/A", samplesOf(twice)})
+	sides = append(sides, NewInput("A/A", twice))
 	apart := slices.DeleteFunc(varyingWithinSide(sides), func(d string) bool { return slices.Contains(nodeDimensions, d) })
 	cases, order := groupByCase(sides, apart)
 	var rows []Row

@@ -59,13 +59,14 @@ func TestInspector(t *testing.T) {
 	}
 
 	// A job can be compared with an acceptance test, which has other sizes and element types.
-	tests := compare.Side{Label: "acceptance"}
+	var tests []record.Result
 	for launch := range 6 {
-		tests.Results = append(tests.Results, record.Result{Format: 1, Run: "a", Launch: launch, Op: "all_reduce", Dtype: "float",
+		tests = append(tests, record.Result{Format: 1, Run: "a", Launch: launch, Op: "all_reduce", Dtype: "float",
 			Redop: "sum", Engine: "nccl", Scope: "global", Ranks: 16, Nodes: 2, Groups: 1, Bytes: 512 << 20,
 			Seconds: []float64{2e-3}, Source: "busbw"})
 	}
-	c, err := compare.Compare([]compare.Side{tests, {Label: "training", Results: all}}, compare.CompareOptions{Margin: 0.02})
+	sides := []compare.Input{compare.NewInput("acceptance", tests), compare.NewInput("training", all)}
+	c, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
 	if err != nil || len(c.Rows) != 1 {
 		t.Fatalf("%+v, %v", c, err)
 	}

@@ -127,7 +127,7 @@ func TestPerftestsCompared(t *testing.T) {
 	} {
 		_, a := importText(t, c[0])
 		_, b := importText(t, c[1])
-		got, err := compare.Compare([]compare.Side{{Label: "a", Results: a}, {Label: "b", Results: b}}, compare.CompareOptions{})
+		got, err := compare.Compare([]compare.Input{compare.NewInput("a", a), compare.NewInput("b", b)}, compare.CompareOptions{})
 		if err != nil || !strings.Contains(fmt.Sprint(got.Differ), c[2]) {
 			t.Errorf("%v, %v; want %s", got, err, c[2])
 		}

@@ -39,9 +39,9 @@ func stallingRun(run string, stall float64) (results []record.Result) {
 func TestComparisonNeedsFewSamples(t *testing.T) {
 	var whole, read []compare.Input
 	for i, stall := range []float64{1, 20} {
-		s := compare.Side{Label: fmt.Sprint("run", i), Results: stallingRun(fmt.Sprint(i), stall)}
-		path := filepath.Join(t.TempDir(), s.Label+".jsonl")
-		writeRun(t, path, s.Results)
+		label, results := fmt.Sprint("run", i), stallingRun(fmt.Sprint(i), stall)
+		path := filepath.Join(t.TempDir(), label+".jsonl")
+		writeRun(t, path, results)
 		side, _, err := ReadVariant(path)
 		if err != nil {
 			t.Fatal(err)
@@ -49,11 +49,11 @@ func TestComparisonNeedsFewSamples(t *testing.T) {
 		if kept := len(side.Samples[2].Seconds); kept > 3 {
 			t.Errorf("%d samples are kept", kept)
 		}
-		whole, read = append(whole, s.Input()), append(read, side)
+		whole, read = append(whole, compare.NewInput(label, results)), append(read, side)
 	}
 	render := func(sides []compare.Input) string {
 		var b bytes.Buffer
-		c, err := compare.Inputs(sides, compare.CompareOptions{Margin: 0.02})
+		c, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -84,26 +84,26 @@ func writeRun(t *testing.T, path string, results []record.Result) {
 // A gate on a directory of earlier nights decides as it does with all samples.
 func TestGateNeedsFewSamples(t *testing.T) {
 	dir := t.TempDir()
-	whole := compare.Side{Label: "baseline"}
+	var whole []record.Result
 	for night := range 3 {
 		results := stallingRun(fmt.Sprint("night", night), float64(1+night))
 		writeRun(t, filepath.Join(dir, fmt.Sprint(night, ".jsonl")), results)
-		whole.Results = append(whole.Results, results...)
+		whole = append(whole, results...)
 	}
 	read, history, _, err := ReadBaseline(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for stall, want := range map[float64]record.Verdict{1: record.Pass, 2: record.Fail, 20: record.Fail} {
-		today := compare.Side{Label: "today", Results: stallingRun("today", stall)}
+		today := compare.NewInput("today", stallingRun("today", stall))
 		gate := func(base compare.Input) compare.Gate {
-			c, err := compare.Inputs([]compare.Input{base, today.Input()}, compare.CompareOptions{Margin: 0.02, Gated: true, History: history})
+			c, err := compare.Compare([]compare.Input{base, today}, compare.CompareOptions{Margin: 0.02, Gated: true, History: history})
 			if err != nil {
 				t.Fatal(err)
 			}
 			return compare.ApplyGate(c, 0.05)
 		}
-		got, all := gate(read), gate(whole.Input())
+		got, all := gate(read), gate(compare.NewInput("baseline", whole))
 		if !reflect.DeepEqual(got, all) || got.Conclusion.Failed() != (want == record.Fail) {
 			t.Errorf("stalls of %g: got\n%+v\nwant %s and\n%+v", stall, got, want, all)
 		}

@@ -97,7 +97,7 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 2, false}, {1, 10, true}} {
 			for _, oneFile := range []bool{false, true} {
 				sides := []compare.Input{readLogs(t, among(launch.log, n.before), oneFile), readLogs(t, among(launch.log, n.after), oneFile)}
-				c, err := compare.Inputs(sides, compare.CompareOptions{})
+				c, err := compare.Compare(sides, compare.CompareOptions{})
 				if err != nil {
 					t.Fatal(name, err)
 				}
@@ -117,14 +117,14 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 func TestNoLaunchReachesItsHeader(t *testing.T) {
 	for _, oneFile := range []bool{false, true} {
 		good, bad := readLogs(t, among("", 0), oneFile), readLogs(t, []string{segfault, segfault}, oneFile)
-		if _, err := compare.Inputs([]compare.Input{good, bad}, compare.CompareOptions{}); !errors.Is(err, compare.ErrLost) {
+		if _, err := compare.Compare([]compare.Input{good, bad}, compare.CompareOptions{}); !errors.Is(err, compare.ErrLost) {
 			t.Errorf("in the variant, one file %t: %v", oneFile, err)
 		}
-		_, err := compare.Inputs([]compare.Input{bad, good}, compare.CompareOptions{})
+		_, err := compare.Compare([]compare.Input{bad, good}, compare.CompareOptions{})
 		if err == nil || errors.Is(err, compare.ErrLost) || !strings.Contains(err.Error(), "signal 11") {
 			t.Errorf("in the baseline, one file %t: %v", oneFile, err)
 		}
-		_, err = compare.Inputs([]compare.Input{bad, bad}, compare.CompareOptions{})
+		_, err = compare.Compare([]compare.Input{bad, bad}, compare.CompareOptions{})
 		if !errors.Is(err, compare.ErrNothingInCommon) || errors.Is(err, compare.ErrLost) {
 			t.Errorf("in both, one file %t: %v", oneFile, err)
 		}

@@ -101,8 +101,8 @@ func TestEveryConclusionHasBothFiguresAndTheLargestLoss(t *testing.T) {
 		launches := []int{1, 3, 7}[seed%3]
 		name := []string{"Tree", "New"}[seed%2] // a tuner file can express only the first
 		trials := []compare.Trial{base.trial("Ring", launches), variant.trial(name, launches)}
-		compared, err := compare.Compare([]compare.Side{{Label: "Ring", Results: trials[0].Results}, {Label: name, Results: trials[1].Results}},
-			compare.CompareOptions{Margin: 0.02})
+		sides := []compare.Input{compare.NewInput("Ring", trials[0].Results), compare.NewInput(name, trials[1].Results)}
+		compared, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -47,9 +47,9 @@ func TestComparisonPages(t *testing.T) {
 		tuning.Incomplete = incomplete
 		return tuning.Overview()
 	}
-	var sides []compare.Side
+	var sides []compare.Input
 	for _, trial := range sixTrials(0.4, names...) {
-		sides = append(sides, compare.Side{Label: trial.Name, Results: trial.Results})
+		sides = append(sides, compare.NewInput(trial.Name, trial.Results))
 	}
 	comparison, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
 	if err != nil {
@@ -77,9 +77,9 @@ func TestComparisonPages(t *testing.T) {
 
 func TestUntestedChangesAreNotCalledInsignificant(t *testing.T) {
 	for launches, untested := range map[int]bool{1: true, 5: true, 6: false} {
-		var sides []compare.Side
+		var sides []compare.Input
 		for _, trial := range sixTrials(0, "a", "b") {
-			sides = append(sides, compare.Side{Label: trial.Name, Results: trial.Results[:20*launches]})
+			sides = append(sides, compare.NewInput(trial.Name, trial.Results[:20*launches]))
 		}
 		c, err := compare.Compare(sides, compare.CompareOptions{Margin: 0.02})
 		if err != nil {
