@@ -122,8 +122,8 @@ func pruneCommand(dir *string) *cobra.Command {
 		Use:   "prune",
 		Short: "Delete old results files",
 		Long: `Delete all results files but the newest --keep, or those older than --older.
-With both flags, a file must meet both conditions. Files that are unreadable or hold no
-results of busbw are kept, and do not count towards --keep.`,
+With both flags, a file must meet both conditions. A file is as old as its last result.
+Files that are unreadable or hold no results of busbw are kept, and are not counted.`,
 		Example: "  busbw results prune --keep 20 --dry-run\n  busbw results prune --older 720h --keep 10",
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

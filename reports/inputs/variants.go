@@ -109,7 +109,7 @@ func ReadBaseline(dir string, args []string) (s compare.Input, history compare.H
 		}
 	}
 	set, err := readLaunches(dir, skip)
-	// The age of a file is that of its first record, or of the file if no record has a time, as for results prune.
+	// The age of a file is that of its first record, or of the file if no record has a time.
 	began := func(f *File) time.Time { return cmp.Or(f.launches.began, f.source.Changed) }
 	files := sliceutil.Pointers(set.Files)
 	slices.SortFunc(files, func(a, b *File) int {

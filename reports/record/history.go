@@ -9,9 +9,10 @@ type HistoryEntry struct {
 	File     string    `json:"file"` // name within the directory
 	Size     int64     `json:"size"` // in bytes; Size and Changed detect a stale entry
 	Changed  time.Time `json:"changed"`
-	Time     time.Time `json:"time"` // of the first record, or of the file if no record has a time
+	Time     time.Time `json:"time"`  // of the first record, or of the file if no record has a time
+	Ended    time.Time `json:"ended"` // likewise of the last record; absent from the indexes of older releases
 	Runs     []string  `json:"runs"`
-	Commands []string  `json:"commands"` // that wrote the file; null in the indexes of older releases
+	Commands []string  `json:"commands"` // that wrote the file
 	Ops      []string  `json:"ops"`
 	Source   string    `json:"source"`
 	Records  int       `json:"records"`

@@ -37,14 +37,13 @@ func History(dir string) ([]record.HistoryEntry, error) {
 		if err != nil {
 			continue // deleted in the meantime
 		}
-		e, ok := known[n]
-		if !ok || e.Records > 0 && e.Commands == nil || e.Size != info.Size() || !e.Changed.Equal(info.ModTime()) {
+		e := known[n]
+		if e.Ended.IsZero() || e.Size != info.Size() || !e.Changed.Equal(info.ModTime()) {
 			e, stale = describeFile(dir, n, info), true
 		}
 		all = append(all, e)
 	}
-	slices.SortStableFunc(all, func(a,
-		b record.HistoryEntry) int {
+	slices.SortStableFunc(all, func(a, b record.HistoryEntry) int {
 		return cmp.Or(b.Time.Compare(a.Time), cmp.Compare(a.File, b.File))
 	})
 	if stale {
@@ -73,7 +72,7 @@ func resultFiles(dir string) (names []string, err error) {
 }
 
 func describeFile(dir, file string, info fs.FileInfo) record.HistoryEntry {
-	e := record.HistoryEntry{File: file, Size: info.Size(), Changed: info.ModTime(), Time: info.ModTime()}
+	e := record.HistoryEntry{File: file, Size: info.Size(), Changed: info.ModTime()}
 	var parsed parser
 	err := parsed.parseFile(filepath.Join(dir, file))
 	results := parsed.results
@@ -83,11 +82,10 @@ func describeFile(dir, file string, info fs.FileInfo) record.HistoryEntry {
 	} else if kind := resultsKind(); atomicfile.Check(filepath.Join(dir, file), kind) != nil {
 		e.Problem = "not " + kind.Name
 	}
+	first, last := record.Period(results)
+	e.Time, e.Ended = cmp.Or(first, e.Changed), cmp.Or(last, e.Changed)
 	launches, sized := map[string]bool{}, false
-	for i, r := range results {
-		if !r.Time.IsZero() && (i == 0 || r.Time.Before(e.Time)) {
-			e.Time = r.Time
-		}
+	for _, r := range results {
 		e.Runs = textfmt.AppendUnique(e.Runs, r.Run)
 		e.Commands = textfmt.AppendUnique(e.Commands, commandOf(&r))
 		isWarning := r.IsIncident() && r.Incident.Kind == record.PacketLoss

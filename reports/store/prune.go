@@ -15,7 +15,8 @@ import (
 	"busbw/reports/record"
 )
 
-// PruneOptions selects the results files that Prune deletes. A file must meet both conditions.
+// PruneOptions selects the results files that Prune deletes. A file must meet both conditions. It is as old as its last
+// record, because a watch or a resumed run continues a file.
 type PruneOptions struct {
 	Keep      int           // it is not among the newest Keep files
 	OlderThan time.Duration // it is at least this old; 0 accepts any age
@@ -30,8 +31,9 @@ func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int,
 		return nil, 0, err
 	}
 	all = slices.DeleteFunc(all, lacksResults)
+	slices.SortStableFunc(all, func(a, b record.HistoryEntry) int { return b.Ended.Compare(a.Ended) })
 	for i, e := range all {
-		tooNew := i < o.Keep || o.OlderThan > 0 && time.Since(e.Time) < o.OlderThan
+		tooNew := i < o.Keep || o.OlderThan > 0 && time.Since(e.Ended) < o.OlderThan
 		if tooNew || e.Running {
 			continue
 		}
