@@ -110,12 +110,14 @@ func samplesOf(r record.Result) (samples []Sample) {
 	return samples
 }
 
+func isPairTest(r *record.Result) bool { return r.Scope == record.PairScope && len(r.Pairs) > 0 }
+
 // lastLaunch returns the pair tests of the last launch that has any.
 func lastLaunch(results []record.Result) (tests []record.Result) {
 	for i := len(results) - 1; i >= 0; i-- {
 		r := &results[i]
 		isOfLastLaunch := tests == nil || r.Run == tests[0].Run && r.Launch == tests[0].Launch
-		if r.Scope == record.PairScope && len(r.Pairs) > 0 && isOfLastLaunch {
+		if isPairTest(r) && isOfLastLaunch {
 			tests = append(tests, *r)
 		}
 	}
@@ -199,7 +201,7 @@ func isHistory(r *record.Result) bool { return r.Verb == record.WatchVerb || r.V
 // nodes, since each covers only some. It leaves out tests of an earlier kind, and returns other results unchanged.
 func newestOfHistory(results []record.Result) []record.Result {
 	i := len(results) - 1
-	for i >= 0 && (results[i].Scope != record.PairScope || len(results[i].Pairs) == 0) {
+	for i >= 0 && !isPairTest(&results[i]) {
 		i--
 	}
 	if i < 0 || !isHistory(&results[i]) {
@@ -221,7 +223,8 @@ func newestOfHistory(results []record.Result) []record.Result {
 	var out []record.Result
 	for _, r := range slices.Backward(results[:i+1]) {
 		timed := r.Error == "" && len(r.RankP50) == 2*len(r.Pairs)
-		if r.Scope != record.PairScope || r.Root == nil || !timed && len(r.PortFaults) == 0 || KindOfResult(r) != kind {
+		showsDirection := isPairTest(&r) && r.Root != nil && (timed || len(r.PortFaults) > 0)
+		if !showsDirection || KindOfResult(r) != kind {
 			continue
 		}
 		var ps []record.Pair

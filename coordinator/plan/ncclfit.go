@@ -54,7 +54,7 @@ type ncclPoint struct {
 }
 
 func isNCCLCollective(r record.Result) bool {
-	return (r.OnNCCL() || r.Engine == record.RCCLEngine) && r.Scope != record.PairScope && r.Scope != record.DeviceScope
+	return (r.OnNCCL() || r.Engine == record.RCCLEngine) && !r.IsPairOrDeviceTest()
 }
 
 // points returns the cells that a model of NCCL can use, sorted by operation, nodes, ranks and size, and why others are not used.

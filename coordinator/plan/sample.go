@@ -100,9 +100,7 @@ func (q *Request) MeasuredOps() []schedule.Op {
 
 func (s *sample) skip(why string) { s.skipped = textfmt.AppendUnique(s.skipped, why) }
 
-func isLinkOrDeviceTest(r *record.Result) bool {
-	return r.LinkTest() || r.Scope == record.PairScope || r.Scope == record.DeviceScope
-}
+func isLinkOrDeviceTest(r *record.Result) bool { return r.LinkTest() || r.IsPairOrDeviceTest() }
 
 // sortByPreference puts the table first that says most about ops on more nodes. Equal ones keep their order.
 func sortByPreference(tables []*scaling.Table, engine string, ops []schedule.Op) {

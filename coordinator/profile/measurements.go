@@ -40,7 +40,7 @@ func (p *Profile) measurements(results []record.Result, domains map[string]strin
 
 func (p *Profile) measurementsOf(results []*record.Result, domains map[string]string, byRun bool) (out []measurement) {
 	for _, r := range results {
-		if r.Scope == record.PairScope || r.Scope == record.DeviceScope {
+		if r.IsPairOrDeviceTest() {
 			continue
 		}
 		op, err := schedule.ParseOp(r.Op)

@@ -48,7 +48,7 @@ func (s Setup) inventory() record.Inventory {
 // collectivesOn returns the collectives of one engine. Unlike the tests of devices, they record NCCL's variables.
 func (s Setup) collectivesOn(engine string) Input {
 	return Input{Samples: sliceutil.Filter(samplesOf(s.Results), func(r Sample) bool {
-		return r.Engine == engine && r.Scope != record.DeviceScope && r.Scope != record.PairScope
+		return r.Engine == engine && !r.IsPairOrDeviceTest()
 	})}
 }
 

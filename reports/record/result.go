@@ -465,6 +465,9 @@ func (r *Result) SizeText() string {
 // LinkTest reports whether r measures queue pairs (busbw link) and not a collective.
 func (r *Result) LinkTest() bool { return r.Verb == LinkVerb }
 
+// IsPairOrDeviceTest reports whether r tests single ports or devices, and so is no collective of a job.
+func (r *Result) IsPairOrDeviceTest() bool { return r.Scope == PairScope || r.Scope == DeviceScope }
+
 // OnNCCL reports whether NCCL ran the collective, with or without registered buffers.
 func (r *Result) OnNCCL() bool {
 	return r.Engine == NCCLEngine || r.Engine == NCCLLocal || r.Engine == NCCLSymmetry

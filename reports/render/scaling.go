@@ -87,7 +87,7 @@ func splitCounts(results []record.Result) [][]*record.Result {
 
 // belongsInScaling reports whether r is of busbw run or of another benchmark. Acceptances, sweeps and the rest have their own reports.
 func belongsInScaling(r *record.Result) bool {
-	isOfRun := r.Verb == record.RunVerb || r.Verb == "" && r.Scope != record.PairScope && r.Scope != record.DeviceScope
+	isOfRun := r.Verb == record.RunVerb || r.Verb == "" && !r.IsPairOrDeviceTest()
 	return isOfRun && !r.IsPrediction() && r.Source != record.FromTraining
 }
 
