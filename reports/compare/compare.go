@@ -35,6 +35,7 @@ type Comparison struct {
 	sequential    bool       // a variant was measured before or after the baseline, not interleaved with it
 	hasJob        bool       // a side is a training job
 	gaps          []gap      // one per side; nil with a job
+	wrongAlone    []Row      // the cases with wrong data that are no rows, because the other sides lack them
 	carriers      []carrierChange
 	methods       [][]methodChange // by variant
 	clues         []clues          // likewise
@@ -138,8 +139,12 @@ func Compare(sides []Input, o CompareOptions) (*Comparison, error) {
 	c.pooling = hosts.poolingNote()
 	measured := sliceutil.Map(sides, func(s Input) map[string]bool { return measuredOps(s.Samples) })
 	for _, k := range order {
-		if row := hosts.newRow(k, apart, o); row.comparable() && !isEarlyCrash(cases[k], measured) {
+		isUnrelated := o.History != nil && firstOf(cases[k][1:], anyRecord) == nil // a directory may hold any tests
+		switch row := hosts.newRow(k, apart, o); {
+		case row.comparable() && !isEarlyCrash(cases[k], measured):
 			c.Rows = append(c.Rows, row)
+		case hasWrongData(row) && !isUnrelated:
+			c.wrongAlone = append(c.wrongAlone, row)
 		}
 	}
 	c.hasJob = anySide(sides, func(r Sample) bool { return r.Source == record.FromTraining })

@@ -15,12 +15,12 @@ import (
 // Conclude summarizes how each variant compares with the baseline.
 func (c *Comparison) Conclude() conclusion.Conclusion {
 	out := conclusion.Conclusion{Verdict: record.Pass}
-	wrong := ""
-	for i := range c.Rows {
-		for side := range c.Rows[i].Cells {
-			if x := &c.Rows[i].Cells[side]; wrong == "" && (x.Verdict == Wrong || x.Verdict == Beyond) {
+	wrong, rows := "", slices.Concat(c.Rows, c.wrongAlone)
+	for _, r := range sliceutil.Pointers(rows) {
+		for side := range r.Cells {
+			if x := &r.Cells[side]; wrong == "" && (x.Verdict == Wrong || x.Verdict == Beyond) {
 				wrong = fmt.Sprintf("FAILED in %s: %s of %s: %s", textfmt.SanitizeCell(c.Sides[side].Label),
-					textfmt.SanitizeCell(c.Rows[i].Op), c.Rows[i].size(), textfmt.SanitizeText(x.Why))
+					textfmt.SanitizeCell(r.Op), r.size(), textfmt.SanitizeText(x.Why))
 			}
 		}
 	}
@@ -41,7 +41,7 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		}
 	}
 	switch step := cmp.Or(c.causeAdvice(all), c.methodAdvice(all)); {
-	case slices.ContainsFunc(c.Rows, hasWrongData):
+	case slices.ContainsFunc(rows, hasWrongData):
 		out.Propose(conclusion.StepWrongData, "find the cause of the wrong data before you compare speeds: busbw selftest validates each layer")
 	case step != "":
 		out.Propose(conclusion.StepAdvice, step)

@@ -66,27 +66,35 @@ func (c crashes) exceeds(baseline crashes) bool {
 	return p < significanceLevel
 }
 
-// judgeCrashes describes a variant's crashes, to follow its name: those of the first of ops in which they exceed the baseline's,
-// or else those that the baseline's excuse.
-func judgeCrashes(baseline, variant []Sample, ops map[string]bool) (excess, excused string) {
+// maxExtraCrashes is the share of its launches that a variant may lose beyond the baseline's share, and still pass a gate. It is a
+// judgement. With none, a variant that is as unreliable as the baseline would miss every second pass, however many launches it has.
+const maxExtraCrashes = 0.05
+
+// mayExceed is like exceeds, but also holds if too few launches keep a clearly larger share of crashes from being significant.
+func (c crashes) mayExceed(baseline crashes) bool {
+	extra := c.crashed*baseline.launches - baseline.crashed*c.launches
+	return c.exceeds(baseline) || float64(extra) > maxExtraCrashes*float64(c.launches*baseline.launches)
+}
+
+// judgeCrashes describes a variant's crashes in the first of ops that has any of each kind. The texts follow its name.
+func (g *gap) judgeCrashes(baseline, variant []Sample, ops map[string]bool) {
 	for _, op := range slices.Sorted(maps.Keys(ops)) {
 		// A silent stop may be a log that was cut, so the baseline's do not excuse an error.
-		own, theirs := countCrashes(variant, op, reportedCrashOf), countCrashes(baseline, op, reportedCrashOf)
-		if !own.exceeds(theirs) {
-			own, theirs = countCrashes(variant, op, crashOf), countCrashes(baseline, op, crashOf)
+		for _, errorOf := range []func(*Sample) string{reportedCrashOf, crashOf} {
+			own, theirs := countCrashes(variant, op, errorOf), countCrashes(baseline, op, errorOf)
+			counts := fmt.Sprintf("crashed in %d of %s of %s, and the baseline in %d of %d", own.crashed,
+				textfmt.Count(own.launches, "launch"), textfmt.SanitizeCell(op), theirs.crashed, theirs.launches)
+			cause := textfmt.Sanitize(own.first, 200)
+			switch {
+			case own.exceeds(theirs):
+				g.crashes = cmp.Or(g.crashes, counts+": "+cause)
+			case own.mayExceed(theirs):
+				g.moreCrashes = cmp.Or(g.moreCrashes, counts+" (too few launches to tell): "+cause)
+			case own.crashed > 0:
+				g.excused = cmp.Or(g.excused, counts+" (no significant increase): "+cause)
+			}
 		}
-		if own.crashed == 0 {
-			continue
-		}
-		counts := fmt.Sprintf("crashed in %d of %s of %s, and the baseline in %d of %d", own.crashed,
-			textfmt.Count(own.launches, "launch"), textfmt.SanitizeCell(op), theirs.crashed, theirs.launches)
-		cause := textfmt.Sanitize(own.first, 200)
-		if own.exceeds(theirs) {
-			return counts + ": " + cause, ""
-		}
-		excused = cmp.Or(excused, counts+" (no significant increase): "+cause)
 	}
-	return "", excused
 }
 
 // countStops counts as crashed the launches of an operation whose logs stop, without an error, before the sizes that others reach.
@@ -110,7 +118,7 @@ func countStops(results []Sample, op string) (c crashes) {
 // judgeStops describes the launches of a variant that may have hung within their tables, or returns "". A time limit explains one.
 func judgeStops(baseline, variant []Sample, ops map[string]bool) string {
 	for _, op := range slices.Sorted(maps.Keys(ops)) {
-		if own, theirs := countStops(variant, op), countStops(baseline, op); own.crashed > 1 && own.exceeds(theirs) {
+		if own, theirs := countStops(variant, op), countStops(baseline, op); own.crashed > 1 && own.mayExceed(theirs) {
 			return fmt.Sprintf("stops within its table in %d of %d launches of %s, and the baseline in %d of %d",
 				own.crashed, own.launches, textfmt.SanitizeCell(op), theirs.crashed, theirs.launches)
 		}

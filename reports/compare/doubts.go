@@ -32,8 +32,8 @@ func (c *Comparison) firstDoubt(by float64) *doubt {
 	if found := c.byHost.noisyLosses(by); found != nil {
 		return found.doubt("some hosts have "+above+", but too few launches for a test", "on those hosts, "+c.repeatAdvice())
 	}
-	if c.past == nil {
-		return nil
+	if d := c.doubtOfSlowLaunches(by); d != nil || c.past == nil {
+		return d
 	}
 	if found := c.past.first.noisyLosses(by); found != nil {
 		return found.doubt("noise keeps "+above+" since the first launches from being significant", "add launches: "+c.noiseAdvice())
@@ -41,10 +41,13 @@ func (c *Comparison) firstDoubt(by float64) *doubt {
 	return nil
 }
 
-// doubtOfTests returns how a variant did not run the tests of the baseline, or nil. A directory of earlier results may hold any
+// doubtOfTests returns how a variant did not run the tests as the baseline did, or nil. A directory of earlier results may hold any
 // tests, so the variant need not cover it.
 func (c *Comparison) doubtOfTests(side int) *doubt {
 	name, base := c.label(side), c.label(0)
+	if crashes := c.gap(side).moreCrashes; crashes != "" {
+		return &doubt{why: name + " " + crashes, next: "find the cause of the crashes, or add launches to both inputs"}
+	}
 	if changes := c.methodsOf(side); changes != nil {
 		return &doubt{why: changes[0].sides + " differ in " + changes[0].what + ", which can feign or hide a loss", next: changes[0].step}
 	}
@@ -133,8 +136,7 @@ func (c *Comparison) noisyLosses(by float64) (found losses) {
 // slowSizes returns the runs of adjacent sizes of a curve that take longer by more than the fraction by. Among many sizes, noise
 // alone makes a single one that slow, so that counts only if its verdict is unknown.
 func slowSizes(curve []*Row, side int, by float64) (runs [][]*Row) {
-	curve = slices.SortedStableFunc(slices.Values(curve), func(a, b *Row) int { return cmp.Compare(a.Bytes, b.Bytes) })
-	sizes := sliceutil.GroupBy(curve, func(r *Row) int64 { return r.Bytes })
+	sizes := groupBySize(curve)
 	isSlow := func(size []*Row) bool { return extraTime(medianChange(size, side)) > by }
 	for _, run := range sliceutil.Runs(sizes, func(a, b []*Row) bool { return isSlow(a) == isSlow(b) }) {
 		isUnknown := slices.ContainsFunc(run[0], func(r *Row) bool { return r.Cells[side].Inconclusive })
@@ -143,6 +145,46 @@ func slowSizes(curve []*Row, side int, by float64) (runs [][]*Row) {
 		}
 	}
 	return runs
+}
+
+// groupBySize returns the rows of each size, the smallest first.
+func groupBySize(curve []*Row) [][]*Row {
+	curve = slices.SortedStableFunc(slices.Values(curve), func(a, b *Row) int { return cmp.Compare(a.Bytes, b.Bytes) })
+	return sliceutil.GroupBy(curve, func(r *Row) int64 { return r.Bytes })
+}
+
+// doubtOfSlowLaunches returns the first sizes at which a variant has slow launches, or nil. A median hides up to half of them.
+// Among many sizes, a single one has them by chance.
+func (c *Comparison) doubtOfSlowLaunches(by float64) *doubt {
+	for side := 1; side < len(c.Sides); side++ {
+		isSlow := func(size []*Row) bool {
+			return sliceutil.All(size, func(r *Row) bool { return r.hasSlowLaunches(side, by) })
+		}
+		for _, v := range c.curves(side) {
+			sizes := groupBySize(v.rows)
+			for _, run := range sliceutil.Runs(sizes, func(a, b []*Row) bool { return isSlow(a) == isSlow(b) }) {
+				if isSlow(run[0]) && len(run) >= min(2, len(sizes)) {
+					span := sizerange.Span{From: run[0][0].Bytes, To: run[len(run)-1][0].Bytes}
+					return &doubt{
+						why: fmt.Sprintf("several launches of %s take over %s longer than all of %s %s (%s)",
+							c.label(side), textfmt.Percent(by), c.label(0), span.Sizes(), v.rows[0].curveTitle()),
+						next: "find out how those launches differ, for example in their hosts",
+					}
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// hasSlowLaunches reports whether a variant's median does not take longer by more than the fraction by, but several of its launches
+// do, even against the baseline's slowest. They must be too many to be the slowest of both sides by chance.
+func (r *Row) hasSlowLaunches(side int, by float64) bool {
+	base, mine := independentSamples(&r.Cells[0], &r.Cells[side])
+	slowest := slices.Min(base)
+	slow := sliceutil.Count(mine, func(speed float64) bool { return extraTime(speed/slowest-1) > by })
+	chance := math.Exp(stats.LnChoose(len(mine), slow) - stats.LnChoose(len(base)+len(mine), slow))
+	return slow > 1 && chance < significanceLevel && extraTime(*r.Cells[side].Change) <= by
 }
 
 func medianChange(rows []*Row, side int) float64 {

@@ -76,3 +76,39 @@ func TestAnotherTimingNeitherPassesNorFails(t *testing.T) {
 		}
 	}
 }
+
+// Of 20 equal launches, the slowest 3 are all the variant's with a chance of 0.105, and the slowest 4 with 0.043.
+func TestAMedianHidesNoSlowLaunches(t *testing.T) {
+	for name, c := range map[string]struct {
+		sizes         int
+		slowSizes     []int
+		launches      int // of the baseline; the variant has 10
+		before, after int // slow launches
+		longer        float64
+		want          record.Verdict
+	}{
+		"four of ten":                {8, []int{3, 4}, 10, 0, 4, 0.051, record.Unknown},
+		"below the threshold":        {8, []int{3, 4}, 10, 0, 4, 0.049, record.Pass},
+		"three of ten":               {8, []int{3, 4}, 10, 0, 3, 0.15, record.Pass},
+		"the baseline has one too":   {8, []int{3, 4}, 10, 1, 4, 0.15, record.Pass},
+		"sizes apart":                {8, []int{3, 5}, 10, 0, 4, 0.15, record.Pass},
+		"the only size":              {1, []int{0}, 10, 0, 4, 0.15, record.Unknown},
+		"two against a long history": {2, []int{0, 1}, 300, 0, 2, 0.15, record.Unknown},
+		"one against a long history": {2, []int{0, 1}, 300, 0, 1, 0.15, record.Pass},
+	} {
+		side := func(label string, launches, slow int) Side {
+			s := Side{Label: label}
+			for i := range c.sizes {
+				busbw := steadily(launches, 40)
+				if slices.Contains(c.slowSizes, i) {
+					copy(busbw, steadily(slow, 40/(1+c.longer)))
+				}
+				s.Results = append(s.Results, launchesAt(label, 1<<(20+i), busbw...)...)
+			}
+			return s
+		}
+		if got := verdictOfGate(t, nil, side("a", c.launches, c.before), side("b", 10, c.after)); got != c.want {
+			t.Errorf("%s: %s, expected %s", name, got, c.want)
+		}
+	}
+}

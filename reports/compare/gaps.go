@@ -21,10 +21,12 @@ type gap struct {
 	// The next two name what it planned, and neither it nor the other side measured.
 	aborted []string // because of a crash or a cut
 	omitted []string // although it finished, as when the largest sizes do not fit into memory
-	crashes string   // those that exceed the baseline's; see judgeCrashes
-	excused string   // those that do not
-	stops   string   // see judgeStops
-	end     string   // how it ended early, to follow its name
+
+	crashes     string // those that exceed the baseline's; see judgeCrashes
+	moreCrashes string // those that may
+	excused     string // those that do not
+	stops       string // see judgeStops
+	end         string // how it ended early, to follow its name
 }
 
 // coverage is what the runs of a side planned and measured.
@@ -156,16 +158,17 @@ func findGaps(sides []Input, cases map[string][][]Sample, order, apart []string)
 			g.aborted = nil // the lost cases name the same tests
 		}
 		if side > 0 {
-			g.crashes, g.excused = judgeCrashes(sides[0].Samples, sides[side].Samples, v.ops)
+			g.judgeCrashes(sides[0].Samples, sides[side].Samples, v.ops)
 			g.stops = judgeStops(sides[0].Samples, sides[side].Samples, v.ops)
 		}
 		if side > 0 || g.lost != nil { // a directory of earlier results may hold a run that was interrupted long ago
-			g.end = cmp.Or(g.crashes, g.excused, v.end)
+			g.end = cmp.Or(g.crashes, g.moreCrashes, g.excused, v.end)
 		}
 	}
 	return gaps
 }
 
+func anyRecord(*Sample) bool  { return true }
 func hasError(r *Sample) bool { return r.Error != "" }
 
 // firstOf returns the first record of any side that matches, or nil.

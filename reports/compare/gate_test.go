@@ -199,3 +199,27 @@ func TestMoreRanksMayTakeLonger(t *testing.T) {
 		t.Errorf("regressions %q, undecided %q", g.Regressions, g.Undecided)
 	}
 }
+
+func TestWrongDataFailsInACaseThatOnlyOneSideHas(t *testing.T) {
+	side := func(name string, hasWrongCase bool) Side {
+		results := launchesAt(name, 8, steadily(10, 10)...)
+		if hasWrongCase {
+			results = append(results, launchesAt(name, 1<<30, steadily(10, 10)...)...)
+			results[12].Wrong = new(int64(7))
+		}
+		return Side{name, results}
+	}
+	directory := History{"a": "a.jsonl"}
+	for _, c := range []struct {
+		inBaseline bool
+		history    History
+		fails      bool
+	}{{false, nil, true}, {false, directory, true}, {true, nil, true}, {true, directory, false}} {
+		sides := []Side{side("a", c.inBaseline), side("b", !c.inBaseline)}
+		compared := mustCompare(t, sides, CompareOptions{Gated: true, History: c.history})
+		gate, plain := ApplyGate(compared, 0.05).Conclusion, compared.Conclude()
+		if gate.Failed() != c.fails || plain.Failed() != c.fails || strings.Contains(gate.Data, "1 GiB") != c.fails {
+			t.Errorf("%+v: %+v", c, gate)
+		}
+	}
+}

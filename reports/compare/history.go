@@ -64,7 +64,6 @@ func runAges(results []Sample) map[string]int {
 // of NCCL. Otherwise an upgrade would begin a new history.
 func addFormerSettings(cases map[string][][]Sample, order, apart []string, ages map[string]int) {
 	chosen := sliceutil.Filter(apart, func(d string) bool { return slices.Contains(chosenDimensions, d) })
-	anyRecord := func(*Sample) bool { return true }
 	for _, keys := range sliceutil.GroupBy(order, func(k string) string { return rowKey(firstOf(cases[k], anyRecord), chosen) }) {
 		ends := newSettingEnds(cases, keys, apart, ages)
 		keys = sliceutil.Filter(keys, func(k string) bool { return len(cases[k][0]) > 0 })

@@ -94,7 +94,7 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 		for _, n := range []struct {
 			before, after int
 			exceeds       bool
-		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 2, false}, {1, 10, true}} {
+		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 2, false}, {2, 2, false}, {1, 10, true}} {
 			for _, oneFile := range []bool{false, true} {
 				sides := []compare.Input{readLogs(t, among(launch.log, n.before), oneFile), readLogs(t, among(launch.log, n.after), oneFile)}
 				c, err := compare.Compare(sides, compare.CompareOptions{})
@@ -104,8 +104,9 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 				g := compare.ApplyGate(c, 0.05)
 				contradicts := g.Regressions == nil && strings.Contains(g.Conclusion.Behind, " failed")
 				crashed := launch.crashed || oneFile && launch.log == cutLog // the next test begins, so the log was not merely cut
-				mayHang := !crashed && n.exceeds && n.after > 1 && strings.TrimSuffix(launch.log, timeLimit) == cutLog
-				if (g.Regressions != nil) != (crashed && n.exceeds) || (g.Undecided != "") != mayHang || contradicts || len(c.Differ) > 0 {
+				mayHang := !crashed && n.after > 1 && strings.TrimSuffix(launch.log, timeLimit) == cutLog
+				isUndecided := n.after > n.before && (mayHang || crashed && !n.exceeds)
+				if (g.Regressions != nil) != (crashed && n.exceeds) || (g.Undecided != "") != isUndecided || contradicts || len(c.Differ) > 0 {
 					t.Errorf("%s, %d against %d, one file %t: regressions %q, undecided %q, findings %q, differs %v",
 						name, n.after, n.before, oneFile, g.Regressions, g.Undecided, g.Conclusion.Behind, c.Differ)
 				}
