@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -136,8 +137,54 @@ func TestSlurmHealth(t *testing.T) {
 			t.Errorf("kernel log %q: %s%s", text, out, changed)
 		}
 	}
-	if out, changed, status := slurmScript(t, "exit 1", "busbw-health.sh"); status != 0 || !strings.Contains(out, "could not be checked") || changed != "" {
-		t.Errorf("no check: exit %d: %s%s", status, out, changed)
+}
+
+// Only a node that has failed is drained, and the health check itself never fails.
+func TestSlurmHealthForEachStatus(t *testing.T) {
+	t.Parallel()
+	const drained = "update\nNodeName=gpu7\nState=DRAIN\nReason=busbw: a reason\n"
+	for _, c := range []struct {
+		exit                  int
+		status, said, changed string
+	}{
+		{0, "passed", "", ""},
+		{1, "unverified", "could not be verified: a reason", ""},
+		{1, "failed", "exit status 1", ""},
+		{2, "", "exit status 2", ""},
+		{3, "unverified", "may not be its own: a reason", ""},
+		{3, "failed", "", drained},
+		{124, "", "exit status 124", ""},
+	} {
+		out, changed, exit := slurmScript(t, fmt.Sprintf("echo %s gpu7 a reason; exit %d", c.status, c.exit), "busbw-health.sh")
+		if exit != 0 || changed != c.changed || !strings.Contains(out, c.said) || (out == "") != (c.said == "") {
+			t.Errorf("%+v: exit %d: %s%s", c, exit, out, changed)
+		}
+	}
+}
+
+// The job acts only on a finished acceptance. After an error, the files may be those of an earlier job with the same ID.
+func TestSlurmAcceptForEachStatus(t *testing.T) {
+	t.Parallel()
+	const drained = "update\nNodeName=c\nState=DRAIN\nReason=busbw accept, job 42\n"
+	for _, c := range []struct {
+		exit                        int
+		statuses, excluded, changed string
+	}{
+		{0, "passed a", "", ""},
+		{1, "passed a,unverified b,failed c", "", ""},
+		{2, "passed a,unverified b,failed c", "", ""},
+		{3, "unverified a,unverified b", "a,b", ""}, // as without a reference
+		{3, "passed a,passed b", "", ""},            // a slow uplink
+		{3, "passed a,unverified b,failed c", "b,c", drained},
+		{137, "passed a,unverified b,failed c", "b,c", drained}, // srun has the highest status of its tasks, and one was killed
+	} {
+		busbw := fmt.Sprintf(`mkdir acceptance/42; cd acceptance/42; tr , '\n' <<<'%s' >node_status.txt
+sed '/^passed/d; s/.* //' node_status.txt >failing_nodes.txt; exit %d`, c.statuses, c.exit)
+		out, changed, exit := slurmScript(t, busbw, "busbw-accept.sbatch", "auto")
+		_, rest, _ := strings.Cut(out, "--exclude=")
+		if excluded, _, _ := strings.Cut(rest, "\n"); exit != c.exit || excluded != c.excluded || changed != c.changed {
+			t.Errorf("%+v: exit %d: %s%s", c, exit, out, changed)
+		}
 	}
 }
 

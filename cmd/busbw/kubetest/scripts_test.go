@@ -79,8 +79,8 @@ func (j job) shell(line string, env ...string) *exec.Cmd {
 
 // outcome is what busbw accept leaves.
 type outcome struct {
-	statuses, next string
-	soaked         bool
+	statuses, next       string
+	soaked, clusterFails bool
 }
 
 // finish runs the three steps, and returns their log.
@@ -92,7 +92,7 @@ func (j job) finish(o outcome, args string, env ...string) (string, error) {
 	j.write("reports/pod/report.json", report+"\n}\n")
 	j.write("reports/pod/node_status.txt", o.statuses)
 	status := "STATUS=0"
-	if strings.Count(o.statuses, "passed ") < strings.Count(o.statuses, "\n") {
+	if o.clusterFails || strings.Count(o.statuses, "passed ") < strings.Count(o.statuses, "\n") {
 		status = "STATUS=3"
 	}
 	log, err := j.shell("sh count.sh; sh accept.sh "+args+"; sh label.sh", append([]string{status}, env...)...).CombinedOutput()
@@ -125,6 +125,11 @@ func TestScriptsChangeNodes(t *testing.T) {
 			want: "label nodes gpu-3 busbw/accept=passed\ntaint nodes gpu-3 busbw/accept-\nannotate nodes gpu-3 busbw/report=gpu-1:pod\n"},
 		"no node is verified": {statuses: "unverified gpu-3\nfailed gpu-.\n", env: []string{"TAINTED=gpu-3"}, fails: true},
 		"busbw could not run": {statuses: allPassed, env: []string{"STATUS=1"}, fails: true},
+		"it could not finish": {statuses: oneFailed, env: []string{"STATUS=1"}, fails: true},
+		"a flag is wrong":     {statuses: oneFailed, env: []string{"STATUS=2"}, fails: true},
+		"no reference":        {statuses: strings.ReplaceAll(allPassed, "passed", "unverified"), fails: true},
+		"one is unverified": {statuses: "passed gpu-1\nunverified gpu-3\n", env: []string{"TAINTED=gpu-3"},
+			want: "label nodes gpu-1 busbw/accept=passed\nannotate nodes gpu-1 busbw/report=gpu-1:pod\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := newJob(t)
@@ -148,6 +153,8 @@ func TestScriptsPrintTheNextStep(t *testing.T) {
 			want: "--only gpu-3 --expect gpu-[1-4]"},
 		"a fault of the soak": {outcome: outcome{statuses: oneFailed, next: accept + "--soak 20m --only gpu-3", soaked: true},
 			before: "--soak 20m", want: "--only gpu-3 --soak 20m"},
+		"a slow uplink": {outcome: outcome{statuses: allPassed, next: accept + "--soak 20m --nodes 3", soaked: true, clusterFails: true},
+			want: "--nodes 3 --soak 20m"},
 		"a lost worker": {outcome: outcome{statuses: oneFailed, next: accept + "--nodes 3 --expect gpu-3"}, want: "--expect gpu-3 --nodes 3"},
 		"no acceptance is suggested": {outcome: outcome{statuses: oneFailed, next: "busbw sweep --join busbw --time 1s"},
 			before: "--only gpu-3", want: "--only gpu-3"},

@@ -28,7 +28,9 @@ gpus=${SLURM_GPUS_ON_NODE:+--gpus-per-node=$SLURM_GPUS_ON_NODE}
 srun --kill-on-bad-exit=0 --cpu-bind=none --propagate=NONE $gpus \
   busbw accept --config= --secret-file "$key" --profile "$profile" --expect "$nodes" --output "$out" "${@:2}"
 status=$?
-if [ -s "$out/failing_nodes.txt" ]; then
+if [ $status = 1 ] || [ $status = 2 ]; then # the files may be incomplete, or those of an earlier job with this ID
+  echo "the acceptance did not finish, so no node has passed, and none is drained" >&2
+elif [ -s "$out/failing_nodes.txt" ]; then
   echo "exclude: --exclude=$(paste -sd, "$out/failing_nodes.txt")"
   faulty=$(sed -n 's/^failed //p' "$out/node_status.txt" | paste -sd,)
   if [ "${DRAIN:-}" = 1 ] && [ -n "$faulty" ]; then
