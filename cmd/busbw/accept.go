@@ -69,7 +69,7 @@ not run, or the pairs had no reference). Other checks and limits that are unknow
 or do not apply are listed and do not affect the status.`,
 		Example: `  busbw accept --ssh 'gpu-[01-16]' --profile hgx-h100-ndr
   busbw accept --ssh 'gpu-[01-16]' --profile auto --network 4x400
-  busbw accept --join 10.0.0.1 --secret-file key --nodes 16 --profile ./mine.yaml --format md
+  busbw accept --join 192.0.2.1 --secret-file key --nodes 16 --profile ./mine.yaml --format md
   busbw accept --ssh 'gpu-[01-16]' --profile hgx-h100-ndr --only gpu-07
   busbw accept --local 2x2 --bytes 1M --min 0.5 --min-both 0.2`,
 		Args: noArgs,

@@ -27,7 +27,7 @@ func acceptInto(t *testing.T, c *simcluster.Cluster, dir string) string {
 		if f.Profile, err = profile.Builtin("hgx-h100-ndr"); err != nil {
 			return err
 		}
-		f.Invocation.JoinFlags = "--join 10.0.0.1 --secret-file key"
+		f.Invocation.JoinFlags = "--join 192.0.2.1 --secret-file key"
 		f.Invocation.Flags = map[string]string{"accept": "--profile hgx-h100-ndr"}
 		return f.run(t.Context(), screen, simulatedSetup(c))
 	})

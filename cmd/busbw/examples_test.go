@@ -2,12 +2,15 @@ package main
 
 import (
 	"io/fs"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/klauspost/compress/zstd"
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/reports/conclusion"
@@ -82,12 +85,73 @@ func TestRenewExamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plantedSweep(t, 16, "--join 10.0.0.1 --secret-file key --engine nccl --env NCCL_ALGO=Ring,Tree,NVLSTree -b 4M -e 1G")
+	plantedSweep(t, 16, "--join 192.0.2.1 --secret-file key --engine nccl --env NCCL_ALGO=Ring,Tree,NVLSTree -b 4M -e 1G")
 	acceptInto(t, withBadCable(6), "acceptance")
 	editReport(t, "acceptance", markReport)
 	for _, name := range []string{"sweep", "acceptance"} {
 		markResults(t, name)
 		keepExample(t, name, filepath.Join(examples, name))
+	}
+}
+
+// exampleFiles returns the text of the stored examples, sample pages, deployment files and built-in profiles, by name.
+func exampleFiles(t *testing.T) map[string]string {
+	t.Helper()
+	decoder, err := zstd.NewReader(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer decoder.Close()
+	texts := map[string]string{}
+	roots := []string{"docs/examples", "docs/samples", "docs/deploy", "cmd/busbw/packaging/worker.yaml", "coordinator/profile/profiles"}
+	for _, root := range roots {
+		err := filepath.WalkDir(filepath.Join(top, root), func(name string, e fs.DirEntry, err error) error {
+			if err != nil || e.IsDir() {
+				return err
+			}
+			text, err := os.ReadFile(name)
+			if err == nil && strings.HasSuffix(name, ".zst") {
+				text, err = decoder.DecodeAll(text, nil)
+			}
+			texts[name] = string(text)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return texts
+}
+
+// hostAddresses returns the addresses in a text that a real host could have. RFC 5737 and RFC 3849 reserve the others for documentation.
+func hostAddresses(text string) (found []string) {
+	reserved := []string{"192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "2001:db8::/32"}
+	candidates := regexp.MustCompile(`\b\d+(\.\d+){3,}(/\d+)?\b|\b[[:xdigit:]]{4}(:[[:xdigit:]]{0,4}){2,7}\b`) // a subnet is no host
+	for _, word := range candidates.FindAllString(text, -1) {
+		a, err := netip.ParseAddr(word)
+		isReserved := slices.ContainsFunc(reserved, func(p string) bool { return netip.MustParsePrefix(p).Contains(a) })
+		if err == nil && a.IsGlobalUnicast() && !isReserved {
+			found = append(found, word)
+		}
+	}
+	return found
+}
+
+// A command that is copied from an example, or printed for a stored one, must reach none of the user's hosts.
+func TestExamplesHaveOnlyDocumentationAddresses(t *testing.T) {
+	const mixed = "10.0.0.1:7946 192.0.2.1 192.0.3.1, [fd00::7]:1 2001:db8::1 127.0.0.1 0.0.0.0 10.0.0.0/8 0000:1a:00.0 12:30:59 570.86.15"
+	if got, want := hostAddresses(mixed), []string{"10.0.0.1", "192.0.3.1", "fd00::7"}; !slices.Equal(got, want) {
+		t.Fatalf("found %q, expected %q", got, want)
+	}
+	texts := exampleFiles(t)
+	texts["plan --example"], _, _ = clitest.Run(t, "plan", "--example")
+	for all := rootCommand().Commands(); len(all) > 0; all = append(all[1:], all[0].Commands()...) {
+		texts[all[0].CommandPath()+" --help"] = all[0].Long + "\n" + all[0].UsageString()
+	}
+	for name, text := range texts {
+		if found := hostAddresses(text); found != nil {
+			t.Errorf("%s has the addresses %q; use 192.0.2.0/24", name, found)
+		}
 	}
 }
 

@@ -86,7 +86,7 @@ func (c *clusterFlags) valid() error {
 	}
 	if c.bind != "" {
 		if _, err := parseBind(c.bind); err != nil {
-			return usageError{fmt.Errorf("%s %q: expected IP:PORT or :PORT, for example 10.0.0.1:7946", c.sourceOf("bind"), c.bind)}
+			return usageError{fmt.Errorf("%s %q: expected IP:PORT or :PORT, for example 192.0.2.1:7946", c.sourceOf("bind"), c.bind)}
 		}
 	}
 	return nil

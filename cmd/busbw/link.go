@@ -56,7 +56,7 @@ is validated. There is no fallback to host memory. The default latency test is t
 
 Exit status: 0 success; 1 error, or --min without a bandwidth test; 2 usage error;
 3 --min was missed, or data was wrong.`,
-		Example: `  busbw link --join 10.0.0.1 --secret-file key gpu1 gpu2
+		Example: `  busbw link --join 192.0.2.1 --secret-file key gpu1 gpu2
   busbw link --ssh gpu1,gpu2 -a --test write_bw,read_bw -q 4
   busbw link --ssh gpu1,gpu2 --test write_lat -s 8 -D 60s
   busbw link --ssh gpu1,gpu2 -d mlx5_0 -x 3 -F --report_gbits --use_cuda 0

@@ -36,8 +36,8 @@ A worker that died earlier is named as not judged. To require nodes, use --nodel
 Exit status: 0 success, 1 error or incompatible releases (which busbw run also
 refuses), 2 usage error, 3 a member cannot be used or does not answer, or a node
 of --nodelist has no worker.`,
-		Example: `  busbw members --join 10.0.0.1 --secret-file key
-  busbw members --join 10.0.0.1 --secret-file key --format json`,
+		Example: `  busbw members --join 192.0.2.1 --secret-file key
+  busbw members --join 192.0.2.1 --secret-file key --format json`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.applyEnvAndConfig(cmd.Flags()); err != nil {

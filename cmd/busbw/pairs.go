@@ -70,7 +70,7 @@ Exit status: 0 all nodes passed; 1 error, or nothing is slow but a node could no
 verified (too much noise, fewer than five nodes without a limit, TCP in place of RDMA,
 or an incomplete run); 2 usage error; 3 something is slow, or a node was lost.`,
 		Example: `  busbw pairs --ssh 'gpu-[01-16]' --min 45
-  busbw pairs --join 10.0.0.1 --secret-file key --engine nccl
+  busbw pairs --join 192.0.2.1 --secret-file key --engine nccl
   busbw pairs --local 3x2 --bytes 1M
   busbw pairs --from results/20261130-101500-3f2a.jsonl.zst --format json
   busbw pairs --from table.txt

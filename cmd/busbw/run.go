@@ -53,7 +53,7 @@ func (f *runFlags) newCommand() *cobra.Command {
     srun --ntasks-per-node=1 --cpu-bind=none --propagate=NONE busbw run --secret-file key
   busbw run --local 1x4 --op all_reduce --algo ring,tree -b 8 -e 1G -f 2
   busbw run --ssh 'gpu-[01-16]' --as alltoall_perf --nodes 1,2,4,8,16 -b 1M -e 4G -f 4
-  busbw run --join 10.0.0.1 --secret-file key --sizes 8,256M --soak 24h`,
+  busbw run --join 192.0.2.1 --secret-file key --sizes 8,256M --soak 24h`,
 		Args: furtherFiles("workload"),
 		RunE: f.run,
 	}

@@ -73,7 +73,7 @@ func simulatedPage(t *testing.T, command func(t *testing.T, page *strings.Builde
 
 func acceptancePage(t *testing.T, c *simcluster.Cluster, soak time.Duration) string {
 	return simulatedPage(t, func(t *testing.T, page *strings.Builder) (err error) {
-		f := &acceptFlags{placeFlags: placeFlags{cluster: clusterFlags{join: []string{"10.0.0.1"}, secretFile: "key"}}, format: "html",
+		f := &acceptFlags{placeFlags: placeFlags{cluster: clusterFlags{join: []string{"192.0.2.1"}, secretFile: "key"}}, format: "html",
 			AcceptOptions: measure.AcceptOptions{
 				PairTests: defaultPairTests(), Watch: 2 * time.Second, Soak: soak, Out: t.TempDir(), GPUBytes: measure.GPUCollectiveBytes,
 			}}
@@ -174,7 +174,7 @@ func TestSamplePages(t *testing.T) {
 	keepPage(t, "run", simulatedNote, simulatedPage(t, func(t *testing.T, page *strings.Builder) error {
 		f := &runFlags{caseFlags: newCaseFlags()}
 		cmd := f.newCommand()
-		args := "--join 10.0.0.1 --secret-file key --engine nccl --op all_reduce -b 1K -e 4G -f 4 --format html --output "
+		args := "--join 192.0.2.1 --secret-file key --engine nccl --op all_reduce -b 1K -e 4G -f 4 --format html --output "
 		if err := cmp.Or(cmd.ParseFlags(append(strings.Fields(args), t.TempDir()+"/run.jsonl")), f.resolve(cmd.Flags(), t.Output())); err != nil {
 			return err
 		}

@@ -82,7 +82,7 @@ fails and a variant cures that.`,
   busbw sweep -g 8 --env NCCL_ALGO=Ring,Tree --env NCCL_MAX_CTAS=8,16 --budget 10m
   busbw sweep -g 8 --library /opt/nccl-2.30/lib    # against the installed NCCL
   busbw sweep -g 8 --matrix settings.yaml --op all_reduce,broadcast --launches 10
-  busbw sweep --join 10.0.0.1 --secret-file key --file old=old.env --file new=new.env
+  busbw sweep --join 192.0.2.1 --secret-file key --file old=old.env --file new=new.env
   busbw sweep --local 1x2 --env NCCL_ALGO=Ring,Tree --sizes 8,1M    # a trial that needs no GPU
   busbw sweep --resume results/20261130-101500-3f2a-sweep`,
 		Args: furtherFiles("workload"),

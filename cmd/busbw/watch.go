@@ -52,8 +52,8 @@ busbw pairs --from reads it too.
 
 Exit status: 0 no slowdown, or too few rounds to tell; 1 error; 2 usage error; 3 a slowdown, a
 failed test, a fallback to TCP or to host memory, or a missing node, also earlier in the history.`,
-		Example: `  busbw watch --join 10.0.0.1 --secret-file key
-  busbw watch --join 10.0.0.1 --secret-file key --soak 10m
+		Example: `  busbw watch --join 192.0.2.1 --secret-file key
+  busbw watch --join 192.0.2.1 --secret-file key --soak 10m
   busbw watch --from watch.jsonl.zst`,
 		Args: furtherFiles("from"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -37,8 +37,8 @@ It logs membership changes and jobs to standard error, with each job's owner,
 variables, duration and outcome.`,
 		Example: `  busbw worker                                            # with /etc/busbw/worker.yaml
   busbw worker --secret-file key                          # the first node
-  busbw worker --secret-file key --join 10.0.0.1          # the others
-  NCCL_SOCKET_IFNAME=ib0 busbw worker --secret-file key --join 10.0.0.1 --ranks 8`,
+  busbw worker --secret-file key --join 192.0.2.1         # the others
+  NCCL_SOCKET_IFNAME=ib0 busbw worker --secret-file key --join 192.0.2.1 --ranks 8`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := c.applyEnvAndConfig(cmd.Flags()); err != nil {

@@ -9,7 +9,7 @@ secret-file: /etc/busbw/key
 
 # Interfaces to pick this machine's address from, or the address itself.
 # iface: ib0
-# advertise: 10.0.0.7
+# advertise: 192.0.2.7
 
 # Ports to use in addition to 7946, for firewall rules.
 # data-ports: 7950-7999
