@@ -8,8 +8,11 @@ import (
 
 // secretWords mark a setting as secret. They match whole words of its name, so NCCL_IB_PKEY, a partition key, is
 // not redacted.
-var secretWords = [...]string{"secret", "secrets", "token", "tokens", "password", "passwd", "passphrase", "key", "keys", "apikey",
-	"credential", "credentials", "auth", "authorization", "cookie"}
+var secretWords = [...]string{"secrets", "tokens", "key", "keys", "credential", "credentials", "auth", "authorization", "cookie"}
+
+// secretEndings also mark it at the end of a longer word, as in PGPASSWORD.
+var secretEndings = [...]string{"secret", "token", "password", "passwd", "passphrase", "apikey", "accesskey", "secretkey", "authkey",
+	"privatekey"}
 
 // Redacted replaces the value of a secret setting.
 const Redacted = "(redacted)"
@@ -62,5 +65,10 @@ func IsSecret(name string) bool {
 		return true
 	}
 	words := strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })
-	return slices.ContainsFunc(words, func(w string) bool { return slices.Contains(secretWords[:], w) })
+	return slices.ContainsFunc(words, isSecretWord)
+}
+
+func isSecretWord(word string) bool {
+	return slices.Contains(secretWords[:], word) ||
+		slices.ContainsFunc(secretEndings[:], func(ending string) bool { return strings.HasSuffix(word, ending) })
 }

@@ -56,3 +56,17 @@ func FuzzRedactText(f *testing.F) {
 		}
 	})
 }
+
+func TestIsSecret(t *testing.T) {
+	for _, name := range []string{"HF_TOKEN", "api_key", "MYTOKEN", "NCCL_AUTHTOKEN", "PGPASSWORD", "S3_SECRETKEY_2", "clientSecret",
+		"FI_ACCESSKEY", "MYAPIKEY"} {
+		if got := RedactText(name+"=hunter2", nil); !IsSecret(name) || got != name+"="+Redacted {
+			t.Errorf("%s is kept: %q", name, got)
+		}
+	}
+	for _, name := range []string{"NCCL_IB_PKEY", "NCCL_IB_PKEY_VALUE", "UCX_RKEY", "TOKENIZERS_PARALLELISM", "NCCL_ALGO"} {
+		if IsSecret(name) {
+			t.Errorf("%s is redacted", name)
+		}
+	}
+}
