@@ -24,12 +24,15 @@ func TestOnlyResultsAreChanged(t *testing.T) {
 		{own + own[:40], true, true},
 		{own[:40] + "\n" + own, true, true},
 		{own[:40], true, false},
+		{own[:5], true, false},
+		{own[:40] + "\n", false, false},
 		{"", true, false},
 		{"\x28\xb5\x2f\xfd\x04\x50\x01\x00\x00\x99\xe9\xd8\x51", true, false}, // an empty frame of zstd, as old sweeps left it
 		{`{"step":1,"loss":2.5}` + "\n", false, false},
 		{`{"step":1,"lo`, false, false},
 		{`{"format":1,"op":"resize"}`, false, false},
 		{`{"step":1}` + "\n" + own, false, false},
+		{own + `{"step":1}` + "\n", false, false},
 		{"notes\n", false, false},
 	} {
 		dir := t.TempDir()

@@ -46,9 +46,10 @@ func TestCheck(t *testing.T) {
 		must(t, os.Symlink(name, "to-"+name))
 	}
 	must(t, errors.Join(os.Symlink("absent", "to-absent"), os.Link("foreign", "twin"), syscall.Mkfifo("pipe", 0o644), os.Mkdir("dir", 0o755)))
+	must(t, errors.Join(os.WriteFile("1", []byte("no descriptor"), 0o644), syscall.Mknod("socket", syscall.S_IFSOCK|0o644, 0)))
 	for name, isAllowed := range map[string]bool{
 		"absent": true, "own": true, "empty": true, "to-own": true, "to-empty": true, "to-absent": true, "pipe": true, os.DevNull: true,
-		"foreign": false, "to-foreign": false, "twin": false, "dir": false,
+		"foreign": false, "to-foreign": false, "twin": false, "dir": false, "1": false, "socket": false,
 	} {
 		if err := Check(name, KindByHead("ours", "^busbw")); (err == nil) != isAllowed {
 			t.Errorf("%s: %v; expected allowed: %t", name, err, isAllowed)
