@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"bytes"
 	"testing"
 
 	"busbw/coordinator/pairs"
@@ -41,12 +42,22 @@ func TestLimitsLearnedFromMedians(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		text, err := p.YAML()
+		if err != nil {
+			t.Fatal(err)
+		}
+		stored, err := Parse(bytes.NewReader(text), "own.yaml") // only the source of a limit shows how it was learned
+		if err != nil {
+			t.Fatal(err)
+		}
 		table, _, err := pairs.FromResults(pairsOverTCP(c.now))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := pairs.Judge(table, p.PairLimits(record.LinkTCP, record.MemoryHost, 1e6)); err != nil || got.Verdict() != c.want {
-			t.Errorf("%s: expected %s, got %+v, %v", name, c.want, got, err)
+		for _, p := range []*Profile{p, stored} {
+			if got, err := pairs.Judge(table, p.PairLimits(record.LinkTCP, record.MemoryHost, 1e6)); err != nil || got.Verdict() != c.want {
+				t.Errorf("%s, stored %t: expected %s, got %+v, %v", name, p == stored, c.want, got, err)
+			}
 		}
 	}
 }

@@ -84,3 +84,19 @@ func TestStoredRecordsHaveAtLeastOurRevision(t *testing.T) {
 		}
 	}
 }
+
+func TestCollectiveOfAnEarlierHeading(t *testing.T) {
+	for heading, want := range map[string]record.CollectiveTest{
+		"all_reduce 1 GiB":                      {Op: "all_reduce", Size: "1 GiB", Nodes: 1},
+		"alltoall 64 MiB, 16 nodes, registered": {Op: "alltoall", Size: "64 MiB", Nodes: 16, Conditions: "registered"},
+	} {
+		text := fmt.Sprintf(`{"verdict":"pass","collectives":[{"heading":%q}],"nodes":[{"node":"a","verdict":"pass"}]}`, heading)
+		a, err := ParseAttachments([]byte(text), "report.json")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := a.Accepted[0].Details.Collectives[0].Collective; got != want {
+			t.Errorf("%s: %+v", heading, got)
+		}
+	}
+}

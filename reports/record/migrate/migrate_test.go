@@ -52,6 +52,11 @@ func TestSteps(t *testing.T) {
 		"a gap as a note": {`"notes":["other","skipped scope cross"]`, `"gaps":{"` + string(record.GapScopes) + `":"cross"}`},
 		"the setting of a link test": {`"verb":"link","config":{"NCCL_IB_TC":"0"},"effective":{"NCCL_IB_TC":"106 by /etc/nccl.conf"}`,
 			`"config":{"NCCL_IB_TC":"106"},"defaults":[{"name":"NCCL_IB_TC","value":"106","from":"/etc/nccl.conf"}]`},
+		"one that differs by node": {`"verb":"link","config":{"NCCL_IB_TC":"0"},"effective":{"NCCL_IB_TC":"1 by a, 2 by b"}`,
+			`"config":{"NCCL_IB_TC":"` + record.DiffersByNode + `"},` +
+				`"defaults":[{"name":"NCCL_IB_TC","value":"` + record.DiffersByNode + `","from":"a, 2 by b"}]`},
+		"no variable of NCCL": {`"verb":"link","effective":{"mtu":"1024 by the port"}`, ``},
+		"no link test":        {`"effective":{"NCCL_IB_TC":"106 by /etc/nccl.conf"}`, ``},
 
 		"the label of a port":     {device + `,"op":"nic_loopback"`, `"devices":[{"name":"x","port":2}]`},
 		"the ends of a copy":      {device + `,"op":"gpu_to_gpu","config":{` + ends + `}`, `"devices":[{"name":"from"},{"name":"to"}]`},
