@@ -82,8 +82,8 @@ func (p *textParser) addCells(d *draft, t *textio.Table, back bool) error {
 		columns[i+1] = n
 	}
 	d.Bandwidth = slices.Grow(d.Bandwidth, min(pairs.MaxSamples-len(d.Bandwidth), len(t.Rows)*len(columns)))
-	filled := p.zerosAreUnmeasured(t)
-	for _, row := range t.Rows {
+	isUnmeasured := p.unmeasuredZeros(t)
+	for r, row := range t.Rows {
 		if row.Cells[0] == "" || summaryName.MatchString(row.Cells[0]) {
 			continue
 		}
@@ -96,7 +96,7 @@ func (p *textParser) addCells(d *draft, t *textio.Table, back bool) error {
 				continue
 			}
 			v, ok := p.parseGBps(row.Cells[i+1])
-			if v == 0 && from != to && (ok && !filled || !ok && textio.IsFailure(row.Cells[i+1])) {
+			if v == 0 && from != to && (ok && !isUnmeasured(r, i+1) || !ok && textio.IsFailure(row.Cells[i+1])) {
 				v, ok = pairs.FailedGBps, true
 				p.failed++
 			}
@@ -193,56 +193,6 @@ func gpuTestOf(title string) pairs.GPUTest {
 		return pairs.ConcurrentHostCopy
 	}
 	return pairs.OtherTest
-}
-
-// zerosAreUnmeasured reports whether the zeros of an N×N table mean "not measured": they fill one triangle, or
-// most pairs.
-func (p *textParser) zerosAreUnmeasured(t *textio.Table) bool {
-	zeros := 0
-	for _, row := range t.Rows {
-		for j, c := range row.Cells[1:len(t.Columns)] {
-			if v, ok := p.parseGBps(c); ok && v == 0 && t.Columns[j+1] != row.Cells[0] {
-				zeros++
-			}
-		}
-	}
-	if zeros == 0 { // the usual case
-		return false
-	}
-	at := map[string]int{}
-	for i, row := range t.Rows {
-		at[row.Cells[0]] = i
-	}
-	zero := func(row, column int) (is, known bool) {
-		v, ok := p.parseGBps(t.Rows[row].Cells[column])
-		return v == 0, ok
-	}
-	column := map[string]int{}
-	for j, c := range t.Columns[1:] {
-		column[c] = j + 1
-	}
-	var none, half, full int
-	for i, row := range t.Rows {
-		for j, name := range t.Columns[1:] {
-			k, both := at[name]
-			back := column[row.Cells[0]]
-			if !both || back == 0 || k <= i {
-				continue
-			}
-			a, ok := zero(i, j+1)
-			b, too := zero(k, back)
-			switch {
-			case !ok || !too:
-			case a && b:
-				none++
-			case a || b:
-				half++
-			default:
-				full++
-			}
-		}
-	}
-	return half > 0 && full == 0 || none > half+full
 }
 
 // corruptTable returns a table without samples if nvbandwidth found wrong data, and nil otherwise. nvbandwidth

@@ -88,7 +88,7 @@ func TestBoards(t *testing.T) {
 	}
 }
 
-// Zeros in an N×N table are failures, unless they fill one triangle or most of it.
+// Zeros in an N×N table are failures, unless they fill one direction of each pair, or most of the table.
 func TestZerosOfMatrices(t *testing.T) {
 	matrix := func(cell func(i, j int) string) string {
 		s := "node a b c d e f\n"
@@ -108,6 +108,9 @@ func TestZerosOfMatrices(t *testing.T) {
 	}{
 		{func(i, j int) string { return [...]string{"48", "0"}[stats.Bit(i == j || i == 3 || j == 3)] }, "node d", 15},
 		{func(i, j int) string { return [...]string{"48", "0"}[stats.Bit(i >= j)] }, "", 15},
+		{func(i, j int) string { return [...]string{"48", "0"}[stats.Bit(i >= j || i == 3 || j == 3)] }, "node d", 15},
+		{func(i, j int) string { return [...]string{"48", "0"}[stats.Bit(i <= j || i == 4 && j == 1)] }, "path b – e", 15},
+		{func(i, j int) string { return [...]string{"48", "0"}[stats.Bit(i == j || (i < j) == ((i+j)%2 == 0))] }, "", 15},
 		{func(i, j int) string { return [...]string{"0", "48"}[stats.Bit(i+j == 5)] }, "", 3},
 	} {
 		table := read(t, matrix(c.cell))
