@@ -35,7 +35,7 @@ func TestCheckDoesNotClearBenchmarks(t *testing.T) {
 		for _, benchmark := range []string{"", logHeader, logRow + "# Out of bounds values : 2 FAILED\n", perftest} {
 			_, table := checkLog(t, other+benchmark)
 			none := benchmark == ""
-			if strings.Contains(table, "ready for tests") != none || strings.Contains(table, "busbw report") == none ||
+			if strings.Contains(table, "ready for tests") != (none && other == passes) || strings.Contains(table, "busbw report") == none ||
 				!none && strings.Contains(table, "findings none") {
 				t.Errorf("%s%s gives\n%s", other, benchmark, table)
 			}

@@ -88,9 +88,12 @@ func TestFromFindings(t *testing.T) {
 		"=fail":                             "FAIL: not ready for service; checks: 1 fail",
 		"=pass =unknown":                    "UNKNOWN: nothing failed, but some checks could not be made;",
 		"a=pass b=pass":                     "PASS: 2 of 2 nodes are ready for tests;",
-		"a=pass b=warn":                     "WARN: 2 of 2 nodes are ready for tests, with warnings;",
+		"=warn":                             "WARN: there are warnings, and no check passed;",
+		"a=warn b=unknown":                  "WARN: there are warnings, and no check passed;",
+		"a=pass b=warn":                     "WARN: 1 of 2 nodes are ready for tests, with warnings,",
+		"a=pass b=pass b=warn":              "WARN: 2 of 2 nodes are ready for tests, with warnings;",
 		"a=pass b=pass =fail":               "FAIL: a check across the 2 nodes failed;",
-		"a=warn b=unknown":                  "WARN: 1 of 2 nodes are ready for tests, with warnings, 1 node could not be checked;",
+		"a=pass a=warn b=unknown":           "WARN: 1 of 2 nodes are ready for tests, with warnings, 1 node could not be checked;",
 		"a=pass a=unknown b=unknown c=fail": "FAIL: 1 of 3 nodes failed a check (c), 1 node could not be checked;",
 	} {
 		var fs []record.Finding

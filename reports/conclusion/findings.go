@@ -144,16 +144,18 @@ func describeGaps(fs []record.Finding) string {
 	return strings.Join(parts, "; ")
 }
 
+func isEvidence(f record.Finding) bool { return f.Verdict == record.Pass || f.Verdict == record.Fail }
+
 // readiness returns the sentence that follows the verdict of a set of findings.
 func readiness(verdict record.Verdict, fs []record.Finding) string {
 	var failed []string
-	nodes, checked := map[string]bool{}, map[string]bool{}
+	nodes, checked := map[string]bool{}, map[string]bool{} // as for a node's status, warnings alone are no evidence
 	for _, f := range fs {
 		if f.Node == "" { // the local node, or a comparison of all nodes
 			continue
 		}
 		nodes[f.Node] = true
-		if f.Verdict != record.Unknown {
+		if isEvidence(f) {
 			checked[f.Node] = true
 		}
 		if f.Verdict == record.Fail {
@@ -171,10 +173,12 @@ func readiness(verdict record.Verdict, fs []record.Finding) string {
 		text = ready
 	case verdict == record.Warn && (slices.ContainsFunc(fs, isUnjudgedBenchmark) || slices.ContainsFunc(fs, IsGap)):
 		text = "there are warnings, and some checks could not be made"
+	case verdict == record.Warn && !slices.ContainsFunc(fs, isEvidence):
+		return "there are warnings, and no check passed"
 	case verdict == record.Warn:
 		text = ready + ", with warnings"
 	case verdict == record.NA:
-		text = "no check applies"
+		return "no check applies"
 	case len(checked) == 0 && verdict == record.Unknown && (n > 0 || len(fs) == 0):
 		return "nothing could be checked"
 	case verdict == record.Unknown:
