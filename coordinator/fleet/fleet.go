@@ -52,7 +52,7 @@ func Judge(in Input) []record.Finding {
 	if in.Profile != nil {
 		enforce(in.Profile, found)
 		found = in.Profile.Uncabled(in.Topologies).Excuse(found)
-		found = slices.Concat(found, in.inventory(), in.savedInventory(differences))
+		found = slices.Concat(found, in.inventory(), in.savedGPUs(differences), in.savedPorts())
 	}
 	if in.InAcceptance {
 		found = append(found, in.doubts(found, builds)...)

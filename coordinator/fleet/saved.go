@@ -3,13 +3,46 @@ package fleet
 import (
 	"busbw/coordinator/profile"
 	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 
-// savedInventory compares the GPUs that saved output lists with the profile. The list may be an excerpt, or come from a container,
-// so too few GPUs fail only if differences also fail the node beside the others. Ports are not counted, because saved output
-// does not show which of them carry data.
-func (in *Input) savedInventory(differences []record.Finding) (out []record.Finding) {
+// savedPorts keeps a node from passing if its saved output lists fewer active ports than the profile has. The list may be an excerpt, so
+// that is no failure. Nor are enough ports a pass, because saved output does not show which of them carry data.
+func (in *Input) savedPorts() (out []record.Finding) {
+	nics := in.Profile.NICs
+	if nics == nil || in.Profile.CountsInterfaces() {
+		return nil
+	}
+	active := map[string]map[string]bool{} // by node and port
+	for _, f := range in.Findings {
+		if f.ID != findingid.RDMAPortState {
+			continue
+		}
+		if active[f.Node] == nil {
+			active[f.Node] = map[string]bool{}
+		}
+		if f.Verdict == record.Pass {
+			active[f.Node][f.Subject] = true
+		}
+	}
+	for _, n := range in.Nodes {
+		ports, showsStates := active[n.Node]
+		if listsRDMA := n.Saved && showsStates && len(n.Build.NICs) > 0; listsRDMA && len(ports) < nics.Count {
+			out = append(out, record.Finding{
+				ID: findingid.Hardware, Node: n.Node, Subject: "NICs", Device: record.Device{Class: record.NICs}, Verdict: record.Unknown,
+				Got: textfmt.Count(len(ports), "active port"), Want: textfmt.Count(nics.Count, "active port"),
+				Remedy: "if the output shows all ports of the node, find the missing ones; if another network was ordered, state it with --network",
+			})
+		}
+	}
+	return out
+}
+
+// savedGPUs compares the GPUs that saved output lists with the profile. The list may be an excerpt, or come from a container,
+// so too few GPUs fail only if differences also fail the node beside the others.
+func (in *Input) savedGPUs(differences []record.Finding) (out []record.Finding) {
 	var listed []record.Topology
 	for _, n := range in.Nodes {
 		if len(n.ListedGPUs) > 0 {

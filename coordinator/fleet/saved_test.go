@@ -64,3 +64,22 @@ func TestSavedPortsBelowTheProfile(t *testing.T) {
 		}
 	}
 }
+
+func TestSavedPortsAreCounted(t *testing.T) {
+	p := &profile.Profile{Name: "two", NICs: &profile.NICs{Count: 2, Gbps: 400}}
+	for counts, want := range map[string]string{"2": "p", "3": "p", "1": "u", "111": "uuu"} {
+		var text strings.Builder
+		for i, count := range counts {
+			fmt.Fprintf(&text, "==> node%d <==\n", i)
+			for n := range count - '0' {
+				fmt.Fprintf(&text, "CA 'mlx5_%d'\n\tPort 1:\n\t\tState: Active\n\t\tRate: 400\n", n)
+			}
+		}
+		if got := statusesInText(t, text.String(), p); got != want {
+			t.Errorf("%s ports: statuses %s, expected %s", counts, got, want)
+		}
+	}
+	if got := savedStatuses(t, machinesOf(server, "4", "a", false), &profile.Profile{Name: "none"}); got != "p" {
+		t.Errorf("without ports in the profile: %s", got)
+	}
+}
