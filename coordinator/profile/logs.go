@@ -51,7 +51,7 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 				f.Got += " (" + textfmt.Count(g.result.Nodes, "node") + ")"
 			}
 			f = p.excuseRack(p.excuseRings(f, l, &g, ofGroup[g.group]), l, &g)
-			f = p.doubtGPUCount(p.excuseScale(f, &g, predict), l, &g)
+			f = p.doubtGPUCount(p.excuseGuess(p.excuseScale(f, &g, predict), &g, predict), l, &g)
 			out = append(out, p.judgeCollapse(f, l, &g, ofGroup[g.group], predict))
 		}
 	}

@@ -90,3 +90,21 @@ func TestOnlyAProfileWithGPUsHasPartsOfANode(t *testing.T) {
 		}
 	}
 }
+
+func TestAGuessThatTheLogContradictsFailsOnlyWhatAnyNodesWould(t *testing.T) {
+	p := &Profile{GPUs: &GPUs{Count: 8}, Limits: []Limit{{Test: "all_reduce", Scope: "global", AtLeast: 300}}}
+	predict := func(s Shape) (Band, bool) { return Band{Slow: 40 * float64(s.RanksPerNode), Fast: 400}, true }
+	judged := func(op string, hosts int, gbps float64) string {
+		r := logRow(op, 0, 16, 8<<30, gbps)
+		r.Stated = &record.Stated{ListedHosts: hosts}
+		f := p.Rates([]record.Result{r}, predict)[0]
+		if f.Excuse == unknownNodes {
+			return "excused"
+		}
+		return string(f.Verdict)
+	}
+	expectThat(t, "against a limit", "pass excused excused fail",
+		judged("all_reduce", 3, 350), judged("all_reduce", 3, 299), judged("all_reduce", 3, 41), judged("all_reduce", 3, 39))
+	expectThat(t, "against a prediction", "excused fail", judged("alltoall", 3, 21), judged("alltoall", 3, 19))
+	expectThat(t, "the list agrees, or there is none", "fail fail", judged("all_reduce", 2, 299), judged("all_reduce", 0, 299))
+}

@@ -93,6 +93,32 @@ func (p *Profile) excuseScale(f record.Finding, g *measurement, predict Predicto
 	return f
 }
 
+// Why a test whose nodes were guessed may be slow, and how to tell.
+const (
+	unknownNodes = "its list of ranks is incomplete or damaged, and has more hosts than these ranks would fill"
+	listNodes    = "give the whole output of the test, as it was printed"
+)
+
+// excuseGuess excuses a miss that may follow from a wrong guess of the nodes. The guess is the fewest nodes, so a pass stands.
+func (p *Profile) excuseGuess(f record.Finding, g *measurement, predict Predictor) record.Finding {
+	if f.Verdict == record.Fail && p.mayBeMoreNodes(g, predict, 1) {
+		f.Verdict, f.Excuse, f.Remedy = record.Warn, unknownNodes, listNodes
+	}
+	return f
+}
+
+// mayBeMoreNodes reports whether the log of a measurement contradicts the guess of its nodes, and it is not below a share of the slowest
+// prediction for its ranks: that for one rank per node.
+func (p *Profile) mayBeMoreNodes(g *measurement, predict Predictor, share float64) bool {
+	if stated := g.result.Stated; !g.guessed || stated == nil || stated.ListedHosts <= g.nodes {
+		return false
+	}
+	apart := *g
+	apart.nodes, apart.domain = g.result.Ranks, ""
+	band, ok := p.band(predict, &apart)
+	return !ok || g.gbps >= share*band.Slow
+}
+
 // predictedFindings compares the largest size of each test that no limit judged with its prediction, and adds it to judged.
 func (p *Profile) predictedFindings(measurements []measurement, judged map[testKey]bool, predict Predictor) (out []record.Finding) {
 	type groupTest struct {
@@ -167,6 +193,8 @@ func (p *Profile) excuseForPrediction(g *measurement, predict Predictor) (excuse
 		return "sizes below " + Size(minFailingBytes).String() + " show latency, not bandwidth", "measure larger sizes (-b 8 -e 8G -f 2)"
 	case !ranNVLS(g.result) && reaches(onRings):
 		return unknownNVLS, NVLSRemedy
+	case p.mayBeMoreNodes(g, predict, hopelessShare):
+		return unknownNodes, listNodes
 	case g.nodes == 1 || g.onlyNVLink:
 		return "", ""
 	case p.AssumedNetwork() != "":

@@ -24,6 +24,8 @@ type Stated struct {
 	TimedEach bool `json:"timed_each,omitempty"`
 	// UnequalGroups is true if the groups differ in size. The numbers and Result.Ranks are then those of the first.
 	UnequalGroups bool `json:"unequal_groups,omitempty"`
+	// ListedHosts is the number of hosts in a list of ranks that is incomplete or damaged, if it has several. Result.Nodes is then 0.
+	ListedHosts int `json:"listed_hosts,omitempty"`
 	// Failure is why the log failed as a whole, although this size has a result.
 	Failure string `json:"failure,omitempty"`
 	// Cause is what the log shows about a missing or slow result, unless Failure says it. Remedy is the step for either.
