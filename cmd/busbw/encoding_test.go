@@ -319,6 +319,25 @@ func TestALogLosesOnlyItsDamagedNames(t *testing.T) {
 	}
 }
 
+// Eight ranks would fill one node, whose limit is far above that of eight.
+func TestALostRankDoesNotFailHealthyNodes(t *testing.T) {
+	hosts := strings.Fields("n0 n1 n2 n3 n4 n5 n6 n7")
+	whole := "# Collective test starting: all_reduce_perf\n" + strings.NewReplacer("1000000000", "8000000000", "250000000", "2000000000",
+		"20833.3 48.00 48.00", "291666.7 27.43 48.00").Replace(logOfPair(48, hosts...))
+	for name, c := range map[string]struct {
+		log    string
+		status int
+	}{
+		"whole":   {whole, exitOK},
+		"damaged": {strings.Replace(whole, " n3 ", " n\xff3 ", 1), exitFail},
+		"lost":    {strings.Replace(whole, "#  Rank  3 ", "# ", 1), exitFail},
+	} {
+		if out, status := byCommand("report FILE --profile hgx-h100-ndr")(t, writeLog(t, c.log)); status != c.status {
+			t.Errorf("%s: status %d:\n%s", name, status, out)
+		}
+	}
+}
+
 // Without its hosts, a test would get the limit of one node, and a job would have no calls.
 func TestALogInACodePageIsRefused(t *testing.T) {
 	call := func(host string) string {
@@ -340,7 +359,7 @@ func TestALogInACodePageIsRefused(t *testing.T) {
 		for _, path := range []string{filepath.Join(dir, "in.txt"), dir} {
 			out, status := byCommand(c.command)(t, path)
 			namesCause := strings.Contains(strings.Join(strings.Fields(out), " "), "save the file as UTF-8")
-			if c.isRefused && status != 1 || !c.isRefused && status != 0 || !namesCause {
+			if c.isRefused && (status != 1 || strings.Contains(out, "warning")) || !c.isRefused && status != 0 || !namesCause {
 				t.Errorf("%s of %q in %s: status %d:\n%s", c.command, c.text, path, status, out)
 			}
 		}

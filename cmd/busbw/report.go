@@ -139,15 +139,16 @@ func (f *reportFlags) run(out, errs io.Writer, args []string) error {
 	set, draft, err := f.read(args, others)
 	defer draft.close()
 	warn(errs, set.Warnings)
-	if set.LacksCalls() {
-		terminal.Notice(errs, "busbw: note: "+workload.ErrNoCalls.Error())
-		terminal.Notice(errs, "busbw: note: busbw check --from gives a status to each node in a log of NCCL")
-	}
-	if errors.Is(err, inputs.ErrNoResults) {
-		err = cmp.Or(others.err, err)
-	}
-	if err != nil {
+	noCalls := fmt.Errorf("%s: %w; for the status of each node, use busbw check --from", strings.Join(args, ", "), workload.ErrNoCalls)
+	switch hasNoResults := errors.Is(err, inputs.ErrNoResults); {
+	case hasNoResults && set.LacksCalls():
+		return cmp.Or(others.err, noCalls)
+	case hasNoResults:
+		return cmp.Or(others.err, err)
+	case err != nil:
 		return err
+	case set.LacksCalls():
+		terminal.Notice(errs, "busbw: note: "+noCalls.Error())
 	}
 	sections, err := f.sections(out, errs, args, set, others)
 	if err != nil {

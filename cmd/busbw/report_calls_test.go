@@ -111,9 +111,10 @@ func TestLogsWithoutAJobsCalls(t *testing.T) {
 	if status != exitOK || out != plain || strings.Contains(errs, "calls") {
 		t.Errorf("a test with calls: exit %d\n%s%s", status, out, errs)
 	}
-	silent, _, errs, status := reportOfLogs(t, "table", log[:strings.Index(log, "Broadcast")])
-	if status != exitFail || !strings.Contains(errs, workload.Variables) {
-		t.Errorf("a log without calls: exit %d\n%s", status, errs)
+	silent, _, _, _ := reportOfLogs(t, "table", log[:strings.Index(log, "Broadcast")])
+	if out, status := byCommand("report FILE")(t, silent); status != exitFail || !strings.Contains(out, workload.Variables) ||
+		strings.Count(out, "busbw: ") != 1 {
+		t.Errorf("a log without calls: exit %d\n%s", status, out)
 	}
 	for _, dir := range []string{measured, silent, t.TempDir()} {
 		if _, _, err := inputs.ReadWorkload([]string{dir}); !errors.Is(err, workload.ErrNoCalls) {

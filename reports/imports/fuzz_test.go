@@ -46,7 +46,7 @@ func checkAnyInput(t *testing.T, text []byte) {
 	if err != nil {
 		return
 	}
-	if len(got.Runs) > parser.MaxRuns || len(got.Warnings) > 50 {
+	if len(got.Runs) > parser.MaxRuns+parser.MaxKept || len(got.Warnings) > 50 {
 		t.Fatalf("%d worlds, %d warnings", len(got.Runs), len(got.Warnings))
 	}
 	var b strings.Builder

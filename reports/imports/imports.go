@@ -39,7 +39,7 @@ type Text struct {
 	Records     int
 	Own         bool             // the text is a results file of busbw, not a log
 	Runs        []parser.TestRun // the runs, in order
-	More        int              // runs beyond the first 1000, which are not listed
+	More        int              // runs that are not listed, beyond the first 1000
 	Findings    []record.Finding
 	Attachments conclusion.Attachments // the contents of a JSON report of busbw check, topo or accept
 	Report      []byte                 // the text of that report
@@ -99,15 +99,7 @@ func ReadChecked(in *textio.Text, path string, checker Checker, emit func(record
 	return text, err
 }
 
-// HasDumps reports whether any of the files is a dump of NCCL Inspector.
-func HasDumps(files []textio.Source) bool {
-	dumps := inspector.NewDumps(files)
-	defer dumps.Close()
-	_, _ = dumps.Read(make([]byte, 1)) // it skips to the first dump
-	return dumps.Found
-}
-
-// ReadDumps is [Read] for the dumps that NCCL Inspector wrote for a job, one file per process. It skips other files.
+// ReadDumps is [Read] for the dumps that NCCL Inspector wrote for a job, one file per process.
 func ReadDumps(files []textio.Source, name string, emit func(record.Result) error) (*Text, error) {
 	dumps := inspector.NewDumps(files)
 	defer dumps.Close()
@@ -166,6 +158,8 @@ func readWithJob(r io.Reader, name string, emit func(record.Result) error) (text
 	}
 	if sink.Err() != nil {
 		err = sink.Err()
+	} else if sink.BadName != nil {
+		sink.Warn(0, "skipped a host: %v", sink.BadName)
 	}
 	text.Lines, text.Records = sink.LineNo, sink.Records
 	text.Runs, text.More = sink.Runs, sink.MoreRuns
@@ -181,6 +175,9 @@ func (t *Text) addCalls(sink *parser.Sink, calls *nccllog.Calls) {
 	}
 	if calls.LacksHost {
 		sink.RefuseNames()
+	}
+	if sink.Err() != nil {
+		return
 	}
 	for _, doubt := range calls.Doubts() {
 		sink.Warn(0, "%s", doubt)

@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/base/textio"
 	"busbw/reports/compare"
+	"busbw/reports/imports/inspector"
 	"busbw/reports/record"
 )
 
@@ -33,7 +34,7 @@ func dump(rank, late int) string {
 
 // A directory with one dump per process is read as one job.
 func TestInspector(t *testing.T) {
-	files := []textio.Source{textio.Stdin(strings.NewReader("# not one\n"))}
+	var files []textio.Source
 	for rank := range 8 {
 		files = append(files, textio.Stdin(strings.NewReader(dump(rank, 5))))
 	}
@@ -54,7 +55,7 @@ func TestInspector(t *testing.T) {
 		"straggler rank 5 of 8 on node1: the other ranks spend 75 %") {
 		t.Error(notes)
 	}
-	if HasDumps([]textio.Source{textio.Stdin(strings.NewReader("# not one\n"))}) {
+	if inspector.IsDump(textio.Stdin(strings.NewReader("# not one\n"))) {
 		t.Error("a text is taken for a dump")
 	}
 
@@ -105,6 +106,9 @@ NCCL DIAG NCCL diagnostics completed in 812.0 ms across 16 ranks
 func TestDumpWithLateEvents(t *testing.T) {
 	marker, events, _ := strings.Cut(markedDump("AllReduce", 900), "\n")
 	file := textio.Stdin(strings.NewReader(strings.Repeat(marker+"\n", 100) + events))
+	if !inspector.IsDump(textio.Stdin(strings.NewReader(strings.Repeat(marker+"\n", 100) + events))) {
+		t.Error("it is not recognized")
+	}
 	if text, err := ReadDumps([]textio.Source{file}, "job", func(record.Result) error { return nil }); err != nil || text.Records != 1 {
 		t.Errorf("got %+v, %v", text, err)
 	}

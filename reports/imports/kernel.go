@@ -36,11 +36,16 @@ func IsKernelLog(text []byte) bool {
 	return true
 }
 
+// kernelTag precedes the kernel's messages in a system log.
+const kernelTag = " kernel: "
+
+// maxSyslogHeader is the bytes of a time, a host and a program.
+const maxSyslogHeader = 128
+
 // cutKernelPrefix returns what follows the prefix of dmesg, syslog or journalctl, or nil if the line has none.
 func cutKernelPrefix(line []byte) []byte {
-	const maxHeader = 128 // bytes; a time and a host name
-	if at := bytes.Index(line[:min(len(line), maxHeader)], []byte(" kernel: ")); at >= 0 {
-		line = line[at+len(" kernel: "):]
+	if at := bytes.Index(line[:min(len(line), maxSyslogHeader)], []byte(kernelTag)); at >= 0 {
+		line = line[at+len(kernelTag):]
 		if !bytes.HasPrefix(line, []byte("[")) {
 			return line
 		}

@@ -32,6 +32,7 @@ type logReader struct {
 	byLabel      map[string]*process
 	processes    []*process // in order of appearance
 	unknownTable tables.Unknown
+	journal      *Journal // nil unless the text begins like one
 }
 
 // process holds the parsers for the lines with one launcher's label.
@@ -45,6 +46,12 @@ type process struct {
 // readLines parses a text line by line.
 func readLines(sink *parser.Sink, job *nccltests.Job, calls *nccllog.Calls, in *textio.Text) error {
 	l := &logReader{Sink: sink, readers: readers(), job: job, calls: calls, byLabel: map[string]*process{}}
+	if head := in.Peek(headBytes); bytes.Contains(head, []byte(kernelTag)) {
+		l.journal = new(Journal)
+		for line := range bytes.Lines(head) { // other programs may log before the kernel does
+			l.journal.Learn(line)
+		}
+	}
 	for sink.Err() == nil {
 		line, err := in.Next(maxLine)
 		sink.LineNo = in.Line
@@ -89,6 +96,10 @@ func (l *logReader) process(label string) *process {
 
 // parseLine removes NCCL's messages and all prefixes from a line, and passes the rest to its process.
 func (l *logReader) parseLine(line []byte) {
+	if l.journal != nil {
+		l.journal.Learn(line)
+		l.job.LineIsForeign = l.journal.IsForeign(line)
+	}
 	if isKernelMessage(line) {
 		return
 	}

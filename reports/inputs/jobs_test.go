@@ -96,8 +96,8 @@ func TestCallsOfTwoJobsAreNeverAdded(t *testing.T) {
 		if !errors.Is(err, nccllog.ErrSeveralJobs) || table != nil {
 			t.Fatalf("%+v and %+v: %d cases, %v", a, b, len(table), err)
 		}
-		one, other, _ := strings.Cut(err.Error(), "another in")
-		if !inOneFile && (!strings.Contains(one, "/a.") || strings.Contains(one, "/b.") || !strings.Contains(other, "/b.")) {
+		one, other, areApart := strings.Cut(err.Error(), "another in")
+		if areApart == inOneFile || !inOneFile && (!strings.Contains(one, "/a.") || strings.Contains(one, "/b.") || !strings.Contains(other, "/b.")) {
 			t.Errorf("%+v and %+v: %v", a, b, err)
 		}
 		if set, err := Read([]string{dir}, Options{}); !errors.Is(err, nccllog.ErrSeveralJobs) || set.LacksCalls() {

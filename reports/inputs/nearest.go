@@ -13,6 +13,8 @@ import (
 	"busbw/reports/base/textfmt"
 	"busbw/reports/base/textio"
 	"busbw/reports/imports"
+	"busbw/reports/imports/inspector"
+	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -44,7 +46,7 @@ func (r *reader) readDirectory(name string) error {
 		}
 	}
 	for _, f := range s.strays {
-		if !s.omitOther(f) {
+		if !s.omitOther(f) && s.isFound { // otherwise the error says that of all files
 			s.omitted.addFiles("file", "without results", []string{f.Path})
 		}
 	}
@@ -72,7 +74,7 @@ func (s *search) readNearest(name string) error {
 	return nil
 }
 
-// readLevel reads the results files of each directory, or else its dumps or its logs, and returns their subdirectories.
+// readLevel reads the results files of each directory, or else its dumps and its logs, and returns their subdirectories.
 func (s *search) readLevel(top string, names []string) (below []string, err error) {
 	var results, others []string
 	for _, name := range names {
@@ -106,11 +108,11 @@ func (s *search) readLevel(top string, names []string) (below []string, err erro
 		case n > maxFiles:
 			return nil, fmt.Errorf("%s: %d files, expected at most %d; name those to read", top, n, maxFiles)
 		}
-		if hasDumps, err := s.readDumps(dir); err != nil {
+		rest, err := s.readDumps(dir)
+		if err != nil {
 			return nil, err
-		} else if !hasDumps {
-			others = append(others, dir.Others...)
 		}
+		others = append(others, rest...)
 	}
 	for _, path := range withoutRepeats(s.unskipped(results)) {
 		if err := s.add(s.parse(listedSource(path), new(store.MemoryBudget))); err != nil {
@@ -143,17 +145,24 @@ func (s *search) addStored(dir store.Directory) (err error) {
 	return nil
 }
 
-// readDumps reads the dumps of NCCL Inspector in a directory as one text, and reports whether it has any.
-func (s *search) readDumps(dir store.Directory) (bool, error) {
-	files := sliceutil.Map(withoutRepeats(dir.Others), listedSource)
-	if len(files) == 0 || !imports.HasDumps(files) {
-		return false, nil
+// readDumps reads the dumps of NCCL Inspector in a directory as one text, and returns its other files.
+func (s *search) readDumps(dir store.Directory) (rest []string, err error) {
+	var files []textio.Source
+	for _, path := range withoutRepeats(dir.Others) {
+		if file := listedSource(path); inspector.IsDump(file) {
+			files = append(files, file)
+		} else {
+			rest = append(rest, path)
+		}
+	}
+	if files == nil {
+		return rest, nil
 	}
 	s.isFound = true
 	parse := func(emit func(record.Result) error) (*imports.Text, error) {
 		return imports.ReadDumps(files, dir.Path, emit)
 	}
-	return true, s.add(s.collect(listedSource(dir.Path), new(store.MemoryBudget), parse))
+	return rest, s.add(s.collect(listedSource(dir.Path), new(store.MemoryBudget), parse))
 }
 
 // IsDocument reports whether the last suffix is that of Markdown or source code. Schedulers name a job's log run.sh.o4711.
@@ -213,13 +222,18 @@ func (s *search) withoutExtracts(logs []File) []File {
 		isReported[stem(f)] = isReported[stem(f)] || isBad(f)
 	}
 	return sliceutil.Filter(logs, func(f File) bool {
-		listsNoNodes := !f.hasNodes && f.Text.BadName == nil
-		isExtract := len(isReported) > 0 && f.Text.Records > 0 && listsNoNodes && (!isBad(f) || isReported[stem(f)])
+		isExtract := len(isReported) > 0 && f.Text.Records > 0 && !f.namesHosts() && (!isBad(f) || isReported[stem(f)])
 		if isExtract {
 			s.omitted.addFiles("file", "without nodes", []string{f.Path})
 		}
 		return !isExtract
 	})
+}
+
+// namesHosts reports whether a log names any host of its tests, even if its list of ranks has lost lines or is damaged.
+func (f *File) namesHosts() bool {
+	hasHosts := func(run parser.TestRun) bool { return len(run.Hosts) > 0 }
+	return f.hasNodes || f.Text.BadName != nil || slices.ContainsFunc(f.Text.Runs, hasHosts)
 }
 
 // survey parses a file that is not part of the set, without keeping its records.

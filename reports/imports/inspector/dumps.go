@@ -6,16 +6,24 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"io/fs"
 
 	"busbw/reports/base/textio"
 )
 
-// Dumps is an io.Reader that concatenates the dumps among some files, and skips the others.
+// IsDump reports whether a file can be opened, and begins like a dump.
+func IsDump(file textio.Source) bool {
+	in, err := file.Open()
+	if err != nil {
+		return false
+	}
+	defer in.Close()
+	return isDump(in.Peek(4096))
+}
+
+// Dumps is an io.Reader that concatenates dumps.
 type Dumps struct {
 	files     []textio.Source
 	in        *textio.Text
-	Found     bool // at least one file was a dump
 	lines     *bufio.Reader
 	line      []byte
 	rest      []byte // unread part of line
@@ -30,18 +38,10 @@ func (d *Dumps) Read(p []byte) (int, error) {
 			}
 			in, err := d.files[0].Open()
 			d.files = d.files[1:]
-			if _, isLost := errors.AsType[*fs.PathError](err); isLost {
+			if err != nil {
 				return 0, err
 			}
-			if err != nil {
-				continue // not a text file
-			}
 			d.in = in
-			if !isDump(in.Peek(4096)) {
-				d.Close()
-				continue
-			}
-			d.Found = true
 			d.lines.Reset(in)
 		}
 		line, err := d.lines.ReadSlice('\n')

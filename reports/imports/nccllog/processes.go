@@ -117,12 +117,20 @@ func (p *Processes) CheckOneJob() error {
 		if first == nil {
 			taken[m.rank] = m
 		} else if first.job() != m.job() {
-			return fmt.Errorf("%w: the processes %s and %s are both rank %d, and share no communicator; one job is in %s, and another in %s; "+
-				"give the logs of one job", ErrSeveralJobs, textfmt.Printable(first.name), textfmt.Printable(m.name), m.rank,
-				p.filesOfJob(first), p.filesOfJob(m))
+			return fmt.Errorf("%w: the processes %s and %s are both rank %d, and share no communicator; %s",
+				ErrSeveralJobs, textfmt.Printable(first.name), textfmt.Printable(m.name), m.rank, p.locateJobs(first, m))
 		}
 	}
 	return nil
+}
+
+// locateJobs says which files have the jobs of two processes, and what to do.
+func (p *Processes) locateJobs(a, b *member) string {
+	one, other := p.filesOfJob(a), p.filesOfJob(b)
+	if one == other {
+		return "both jobs are in " + one + "; give only the lines of one job"
+	}
+	return "one job is in " + one + ", and another in " + other + "; give the logs of one job"
 }
 
 func (p *Processes) filesOfJob(of *member) string {

@@ -113,6 +113,9 @@ func namesFailedProgram(t []byte) bool {
 
 // parseFailure handles a line that reports a failure, and reports whether t was one.
 func (s *Reader) parseFailure(t []byte) bool {
+	if s.LineIsForeign {
+		return false
+	}
 	t = t[:min(len(t), 2000)]
 	f := &s.failures
 	if f.skipExpectedExit(t) {

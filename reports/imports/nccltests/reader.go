@@ -35,6 +35,7 @@ type Job struct {
 	Labelled      bool // some line so far had a launcher's label
 	LabelInLine   bool // a label was removed from inside this line
 	LineTruncated bool // the text ends within this line
+	LineIsForeign bool // another program wrote this line to a system log, so its errors do not count
 
 	failures   failures
 	lastRanks  []device  // of the last test

@@ -68,6 +68,9 @@ const (
 	maxHeld  = 1 << 18 // rows and lines of all open tests together
 )
 
+// maxBadRuns is the number of bad runs that are listed beyond MaxRuns.
+const maxBadRuns = MaxKept
+
 // Sink receives the records, runs, findings and warnings of one text.
 type Sink struct {
 	Name   string // of the text, for messages
@@ -77,7 +80,7 @@ type Sink struct {
 
 	Records  int
 	Runs     []TestRun
-	MoreRuns int // runs beyond MaxRuns
+	MoreRuns int // runs that are not listed
 	Findings []record.Finding
 	Calls    []*PerfCall
 	NICRates []NICRate
@@ -125,13 +128,10 @@ func (s *Sink) Warn(line int, format string, args ...any) {
 // Warnings returns the warnings in the form "name:line: text".
 func (s *Sink) Warnings() []string { return s.warnings.List() }
 
-// SkipsHost reports whether the name of a host is not UTF-8, and warns of that. The rest of its line remains evidence.
+// SkipsHost reports whether the name of a host is not UTF-8, and sets BadName. The rest of its line remains evidence.
 func (s *Sink) SkipsHost(line int, host string) bool {
 	err := textio.CheckName(line, host)
-	if err != nil {
-		s.BadName = cmp.Or(s.BadName, err)
-		s.Warn(0, "skipped a host: %v", err)
-	}
+	s.BadName = cmp.Or(s.BadName, err)
 	return err != nil
 }
 
@@ -168,9 +168,9 @@ func (s *Sink) NextRunName() string {
 	return fmt.Sprintf("%s#%d", s.FileName(), len(s.Runs)+s.MoreRuns+1)
 }
 
-// AddRun lists a run, or only counts it if the list is full.
+// AddRun lists a run, or only counts it if the list is full. Bad runs have more room, because the verdict follows from the list.
 func (s *Sink) AddRun(run TestRun) {
-	if len(s.Runs) == MaxRuns {
+	if len(s.Runs) >= MaxRuns+maxBadRuns || len(s.Runs) >= MaxRuns && !run.Bad() {
 		s.MoreRuns++
 		return
 	}

@@ -184,7 +184,7 @@ func (p *test) emitRows(base record.Result, w *parser.TestRun) {
 // addNICRate records the bandwidth of a record of the run that is added next.
 func (s *reader) addNICRate(r *record.Result) {
 	nic := r.Config["device"]
-	if nic == "" || r.Stated.Algbw == nil || len(s.Runs) == parser.MaxRuns {
+	if nic == "" || r.Stated.Algbw == nil || len(s.Runs) >= parser.MaxRuns {
 		return
 	}
 	if s.Label != "" && !s.IsRank() {

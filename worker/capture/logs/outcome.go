@@ -5,7 +5,9 @@ import (
 	"strings"
 	"sync"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports"
 	"busbw/reports/imports/nccllog"
 	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
@@ -91,7 +93,8 @@ func (j *Job) checkWithOutcome(s section.Section, check func(section.Section) []
 
 // CheckMessages finds the error messages in nccllog's table of causes, and reports each once per subject.
 func (j *Job) CheckMessages(s section.Section) []record.Finding {
-	check := func(s section.Section) []record.Finding { return nccllog.CauseFindings(s.Node, s.Lines) }
+	own := withoutOtherPrograms(s)
+	check := func(s section.Section) []record.Finding { return nccllog.CauseFindings(s.Node, own(s.Lines)) }
 	allDirect := sync.OnceValue(func() bool {
 		gdr := nccllog.ParseGPUDirect(s.Lines)
 		return gdr.AllDirect()
@@ -99,6 +102,20 @@ func (j *Job) CheckMessages(s section.Section) []record.Finding {
 	return j.checkWithOutcome(s, check, func(id string) bool {
 		return nccllog.RefutedByResults(id) || id == findingid.GPUDirect && allDirect()
 	})
+}
+
+// withoutOtherPrograms returns a function that filters lines of s, if that is a whole system log.
+func withoutOtherPrograms(s section.Section) func(lines []string) []string {
+	if !s.Mentions(" kernel: ") {
+		return func(lines []string) []string { return lines }
+	}
+	var journal imports.Journal
+	for _, line := range s.Lines {
+		journal.Learn([]byte(line))
+	}
+	return func(lines []string) []string {
+		return sliceutil.Filter(lines, func(line string) bool { return !journal.IsForeign([]byte(line)) })
+	}
 }
 
 // CheckLostPeers finds the peers that other ranks lost.
