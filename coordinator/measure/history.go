@@ -42,7 +42,7 @@ func (w *watcher) adoptHistory(stored []record.Result) {
 	w.maxShare = cmp.Or(w.opts.historyShare, historyShare)
 }
 
-// limitHistory drops the older half of a history that is full.
+// limitHistory shortens a history that is full.
 func (w *watcher) limitHistory() error {
 	if w.size.Used() <= w.maxShare {
 		return nil
@@ -59,7 +59,7 @@ func (w *watcher) limitHistory() error {
 	w.log = nil // the two logs would not fit beside the records
 	w.adoptHistory(kept)
 	w.log.Earlier, w.nextAnalysis, w.nextWhole = max(0, w.log.Rounds()-own), 0, 0
-	w.logf(fmt.Sprintf("the history is full; it keeps the newest %d rounds", w.log.Rounds()))
+	w.logf(fmt.Sprintf("the history is full; it keeps %d rounds, the first and the newest", w.log.Rounds()))
 	return nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"busbw/coordinator/cluster"
+	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/base/atomicfile"
@@ -252,4 +253,23 @@ func TestHalvedHistoryKeepsAbsences(t *testing.T) {
 	if _, err := openHistory(file.Path); log.Rounds() != 5 || !log.Gone("a") || log.Gone("b") || !errors.Is(err, atomicfile.ErrLocked) {
 		t.Errorf("%d rounds, gone: %+v; a second watch: %v", log.Rounds(), log.Absences(), err)
 	}
+}
+
+// Each halving drops more of the rounds in which the port was still fast.
+func TestFullHistoryKeepsALastingSlowdown(t *testing.T) {
+	simulate(t, "watch", func(t *testing.T) {
+		d, o := simcluster.DrawDelivery(1, 4, 1, simcluster.NonBlocking), newWatchOptions(t)
+		d.Faults = []simcluster.Fault{{Kind: simcluster.LateCable, Node: 2, Share: 0.6, From: 15 * time.Minute}}
+		o.Length, o.Every, o.historyShare = 3*time.Hour, 30*time.Second, 0.002
+		var errs strings.Builder
+		log, err := Watch(t.Context(), setupOn(d.Start(), &errs), o)
+		if err != nil || strings.Count(errs.String(), "history is full") < 2 {
+			t.Fatal(err, &errs)
+		}
+		for _, r := range []*drift.Report{log.Judge(), DriftLog(readResults(t, o.History)).Judge()} {
+			if !r.Found() || r.Findings[0].Node != simcluster.Host(2) || r.Findings[0].Until != nil {
+				t.Errorf("%+v\n%s", r.Findings, &errs)
+			}
+		}
+	})
 }

@@ -13,13 +13,10 @@ func isOfRound(r *record.Result) bool {
 }
 
 // Halve drops the older half of the records of a watch or a soak. Of those it keeps the last failure, the last wrong
-// result, each node's last incident and each gauge's last value, because they still hold. A soak also keeps its
-// beginning, against which its later rounds are judged. Halve reuses the memory of records.
+// result, each node's last incident and each gauge's last value, because they still hold. It also keeps the
+// beginning, against which the later rounds are judged. Halve reuses the memory of records.
 func Halve(records []record.Result) []record.Result {
-	from, to := 0, len(records)/2
-	if to > 0 && records[0].Verb != record.WatchVerb {
-		from = to / 4
-	}
+	from, to := len(records)/8, len(records)/2
 	carryGauges(records[from:to], records[to:])
 	type event struct {
 		node          string

@@ -35,7 +35,8 @@ func encoded(t *testing.T, name string, records []record.Result) *bytes.Buffer {
 }
 
 func TestHalveKeepsWhatStillHolds(t *testing.T) {
-	for verb, want := range map[string][]int{record.WatchVerb: {2, 4, 6, 8}, record.RunVerb: {0, 1, 2, 4, 6, 8}} {
+	want := []int{0, 1, 2, 4, 6, 8}
+	for _, verb := range []string{record.WatchVerb, record.RunVerb} {
 		all := roundsOf(verb, 16)
 		all[2].Wrong, all[3].Error, all[4].Error = new(int64(1)), "earlier", "later"
 		all[6] = record.NewIncident(record.NodesGone, time.Now(), "silent", "c")
@@ -56,8 +57,8 @@ func TestOnlyRoundsMakeRoom(t *testing.T) {
 	for _, verb := range []string{record.WatchVerb, record.RunVerb, record.AcceptVerb} {
 		p := parser{budget: MemoryBudget{records: maxRecords - 8}}
 		err := p.parse(encoded(t, "F", roundsOf(verb, 10)), "F")
-		isNewest := slices.Equal(launchesOf(p.results), []int{4, 5, 6, 7, 8, 9}) && slices.Equal(p.warnings, []string{UnreadText("F", 4)})
-		if opens := verb == record.WatchVerb; (err == nil) != opens || isNewest != opens {
+		isHalved := slices.Equal(launchesOf(p.results), []int{0, 4, 5, 6, 7, 8, 9}) && slices.Equal(p.warnings, []string{UnreadText("F", 3)})
+		if opens := verb == record.WatchVerb; (err == nil) != opens || isHalved != opens {
 			t.Errorf("%s: %v, %q, launches %v", verb, err, p.warnings, launchesOf(p.results))
 		}
 	}

@@ -115,7 +115,7 @@ func (p *parser) parse(r io.Reader, name string) error {
 
 // UnreadText is the warning for a file of which older records were left out.
 func UnreadText(name string, records int) string {
-	return fmt.Sprintf("%s is too long to read whole: using its newest rounds, without %d older records", name, records)
+	return fmt.Sprintf("%s is too long to read whole: using its first and its newest rounds, without %d older records", name, records)
 }
 
 // add keeps a record. In a watch or a soak, older ones make room for it.
