@@ -10,6 +10,7 @@ import (
 
 	"busbw/coordinator/pairs"
 	"busbw/reports/base/sliceutil"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )
@@ -39,8 +40,9 @@ type Log struct {
 	busy      []string               // the nodes that the latest watch never tested
 	busyRun   string                 // that watch
 	paths     pathHistory
-	Earlier   int  // number of rounds from an earlier measurement
-	Shared    bool // the nodes are workers on one machine, so other load can explain a slowdown
+	Earlier   int // number of rounds from an earlier measurement
+
+	usesHardware bool // see isOfSharedCPUs: some result is not
 }
 
 // caseSeries is the time of one case in every round.
@@ -135,7 +137,7 @@ func (l *Log) Add(key string, r record.Result) {
 	for _, s := range r.Readings {
 		l.addReading(s)
 	}
-	l.Shared = l.Shared || r.OneMachine
+	l.usesHardware = l.usesHardware || r.Error == "" && !isOfSharedCPUs(&r)
 	wrong := r.HasWrongData()
 	switch {
 	case r.WasCPUBusy() && !wrong: // its ports only lack this round
@@ -166,6 +168,12 @@ func (l *Log) Add(key string, r record.Result) {
 		setRound(&f.seconds, len(l.at)-1, stats.Median(r.Seconds))
 		l.inside.add(len(l.at)-1, &r)
 	}
+}
+
+// isOfSharedCPUs reports whether workers on one machine have moved the data, without a GPU or an RDMA port. Such a test measures only
+// how much of the CPUs they get.
+func isOfSharedCPUs(r *record.Result) bool {
+	return r.OneMachine && !r.InGPU() && conclusion.PathOf(r) != conclusion.OverRDMA
 }
 
 // maxSmallBytes is the largest size whose time is dominated by latency.

@@ -19,6 +19,7 @@ type sample struct {
 	kind              int // index in Log.kinds
 
 	alone       float64 // the time of its repeat, or of one that stands for it; 0 if there is none
+	isConfirmed bool    // one of its ports was slow alone with several partners, and has not kept up in between
 	needsRepeat bool    // it lagged, in a round that had repeats
 }
 
@@ -299,15 +300,16 @@ func relativeTimes(all []sample) []float64 {
 	out := make([]float64, len(all))
 	for k, samples := range by {
 		typical := quantile(sliceutil.Map(samples, func(i int) float64 { return all[i].seconds }), pathQuantile)
-		typicalAlone := typical
 		if len(samples) < minPathSamples {
 			typical = min(typical, atStart[k.rail])
-			typicalAlone = min(typical, cmp.Or(aloneAtStart[k.rail], typical))
 		}
+		typicalAlone := min(typical, cmp.Or(aloneAtStart[k.rail], typical))
 		for _, i := range samples {
 			switch s := all[i]; {
-			case s.alone > 0: // on a shared path, a repeat is faster than is typical
+			case s.alone > 0 && (s.isConfirmed || len(samples) < minPathSamples): // shared uplinks may have hidden the loss of a port
 				out[i] = min(s.seconds, max(s.alone, typicalAlone)) / typicalAlone
+			case s.alone > 0: // on a shared path, a repeat is faster than is typical
+				out[i] = min(s.seconds, max(s.alone, typical)) / typical
 			case s.needsRepeat && straggler.Drift.Slow(s.seconds, typical):
 				out[i] = math.NaN()
 			default:

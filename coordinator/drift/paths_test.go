@@ -69,3 +69,26 @@ func TestEachNodeNeedsItsRounds(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlySharedCPUsExcuseASlowdown(t *testing.T) {
+	for name, c := range map[string]struct {
+		link, memory string
+		until        int64 // the round from which the workers are on several machines
+		want         bool
+	}{
+		"TCP in host memory":      {record.LinkTCP, record.MemoryHost, 1000, false},
+		"GPU memory":              {record.LinkTCP, "cuda", 1000, true},
+		"RDMA":                    {record.LinkVerbs, record.MemoryHost, 1000, true},
+		"only in the first round": {record.LinkTCP, record.MemoryHost, 1, true},
+	} {
+		r := watchOf(0, func(r *record.Result) {
+			r.Link, r.Memory, r.OneMachine = c.link, c.memory, r.Time.Unix() < c.until
+			if r.Time.Unix() >= 30 {
+				r.RankP50 = []float64{2e-3, 2e-3}
+			}
+		})
+		if r.Found() != c.want || len(r.Findings) == 0 {
+			t.Errorf("%s: found: %t; %q", name, r.Found(), r.Lines())
+		}
+	}
+}

@@ -139,7 +139,7 @@ func (l *Log) confirm(p *spell) {
 		return
 	}
 	for _, i := range p.samples {
-		l.samples[i].alone = cmp.Or(l.samples[i].alone, p.alone)
+		l.samples[i].alone, l.samples[i].isConfirmed = cmp.Or(l.samples[i].alone, p.alone), true
 	}
 	p.samples = nil
 }

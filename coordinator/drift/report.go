@@ -61,7 +61,7 @@ type Report struct {
 const minSpikes = 3
 
 // Found reports whether something is wrong. Spikes without a common cause do not count, nor does any slowdown among
-// workers of one machine.
+// workers that only share the CPUs of one machine.
 func (r *Report) Found() bool {
 	return len(r.Gone) > 0 || len(r.Failed) > 0 || !r.Shared && slices.ContainsFunc(r.Findings, func(f Finding) bool {
 		return f.Times == 0 || f.Part != "" || f.Node != "" || f.Every > 0 || len(f.Changes) > 0
@@ -71,7 +71,7 @@ func (r *Report) Found() bool {
 // Judge analyzes the log.
 func (l *Log) Judge() *Report {
 	r := &Report{Rounds: len(l.at), Failed: l.failed, Gone: l.Absences(), Returned: l.returned, AllGone: l.allGone(),
-		Earlier: min(l.Earlier, len(l.at)), Shared: l.Shared, Findings: []Finding{}}
+		Earlier: min(l.Earlier, len(l.at)), Shared: len(l.hosts) > 1 && !l.usesHardware, Findings: []Finding{}}
 	if len(l.at) == 0 {
 		return r
 	}

@@ -106,3 +106,16 @@ func TestWatchOnECMPBlamesOnlyABadCable(t *testing.T) {
 		})
 	}
 }
+
+// The cable loses 21 %, and the uplinks take more than that from most of its transfers.
+func TestWatchFindsACableThatSharedUplinksHide(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	simulate(t, "watch", func(t *testing.T) {
+		row := watchRow{fabric: simcluster.Oversubscribed, nodes: 32, hasCable: true}
+		if named, falseAlarm := row.play(t, 17002); !named || falseAlarm {
+			t.Errorf("named the cable: %t; false alarm: %t", named, falseAlarm)
+		}
+	})
+}
