@@ -86,7 +86,7 @@ func (w *watcher) loop(ctx context.Context) error {
 	if err := w.recordMissing(); err != nil {
 		return err
 	}
-	w.warnIfTooShort(w.opts.Every)
+	w.began = time.Now()
 	var end <-chan time.Time
 	if w.opts.Length > 0 {
 		end = time.After(w.opts.Length)
@@ -127,11 +127,12 @@ type watcher struct {
 	turns          *drift.Turns
 	lastState      map[string]*launch.NodeState // by worker ID
 	reportedTooFew bool                         // "too few idle nodes" was printed
+	hasTested      bool
 	warnedOfCPUs   bool
 	warnedOfMemory bool            // a fallback to host memory was printed
-	warnedOfLength bool            // "too short for a verdict" was printed
 	failingHosts   map[string]bool // hosts whose tests fail
 	roster         roster
+	began          time.Time
 	lastFullPing   time.Time
 	maxShare       float64 // of the budget, beyond which the history is halved
 }
@@ -274,39 +275,14 @@ func (w *watcher) runTest(ctx context.Context, t watchTest) (pause time.Duration
 		w.reportRecovery(t.nodes, failing)
 	}
 	w.reportChanges()
-	interval := max(w.opts.Every, time.Duration(float64(took)*100/w.opts.Share), time.Since(began))
-	if w.log.Rounds() == w.log.Earlier+1 { // only now is it known how long a test takes
-		w.warnIfTooShort(interval)
+	p := pace{start: began.Sub(w.began), traffic: took, test: time.Since(began)}
+	if !w.hasTested { // only now is it known how long a test takes
+		if text := w.opts.tooShort(len(w.members), w.log.Earlier, p); text != "" {
+			terminal.Notice(w.Errs, "busbw: warning: "+text)
+		}
 	}
-	return interval - time.Since(began), nil
-}
-
-// warnIfTooShort warns, once, if the watch will end before it can give a verdict.
-func (w *watcher) warnIfTooShort(interval time.Duration) {
-	if text := w.opts.tooShort(len(w.members), w.log.Earlier, interval); text != "" && !w.warnedOfLength {
-		terminal.Notice(w.Errs, "busbw: warning: "+text)
-		w.warnedOfLength = true
-	}
-}
-
-// tooShort explains why rounds at the given interval, with the earlier ones of the history, are too few. It returns ""
-// if they are enough.
-func (o WatchOptions) tooShort(nodes, earlier int, interval time.Duration) string {
-	missing := drift.RoundsNeeded(nodes, maxWatchPairs) - earlier
-	if o.Length == 0 || interval <= 0 {
-		return ""
-	}
-	rounds := int((o.Length-1)/interval) + 1
-	if rounds >= missing {
-		return ""
-	}
-	flag := "lower --every"
-	if interval > o.Every {
-		flag = "raise --share"
-	}
-	return fmt.Sprintf("--soak %s is too short for a verdict: it allows %s, and %d are needed to detect a slowdown of any of %s; "+
-		"use --soak %s or more, or %s", o.Length, textfmt.Count(rounds, "round"), missing, textfmt.Count(nodes, "node"),
-		(time.Duration(missing)*interval + time.Second - 1).Truncate(time.Second), flag)
+	w.hasTested = true
+	return w.opts.interval(p) - p.test, nil
 }
 
 // measureRound measures disjoint pairs on a launch.
