@@ -154,7 +154,7 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 	errors := d.find(findingid.RDMACounters, findingid.EthernetCounters)
 	isLate := d.culprit.Latency == pairs.Late
 	switch {
-	case d.culprit.Unsteady != nil:
+	case d.culprit.Unsteady != nil && (errors != nil || !d.behindUplinks):
 		return unsteadyPort, high, errors
 	case d.isFastInHostMemory():
 		return gpuDirectPath, high, d.find(gpuDirectPath.suspects()...)
@@ -170,12 +170,12 @@ func (d *diagnosis) causeOfPort() (reason, string, *record.Finding) {
 		return cableWithErrors, medium, errors
 	case d.culprit.HasLeafMate():
 		return leafUplink, medium, nil
-	case d.culprit.WasFaster():
-		return portBecameSlow, medium, nil
-	case setting != nil && !d.isFastAlone():
+	case setting != nil && !d.isFastAlone() && !d.culprit.WasFaster():
 		return tuning, medium, setting
 	case d.behindUplinks:
 		return nodeOrUplinks, medium, nil
+	case d.culprit.WasFaster():
+		return portBecameSlow, medium, nil
 	}
 	cause, confidence := d.causeFromRate()
 	return cause, confidence, nil

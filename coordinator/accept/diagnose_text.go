@@ -120,8 +120,8 @@ func (d *diagnosis) networkText() (cause, remedy string) {
 	case quarterWidth:
 		return "a quarter" + lanesDown, lanesRemedy
 	case nodeOrUplinks:
-		return "the uplinks to its partners, or the node: all its ports are slow, and no partner is known to share its leaf switch",
-			"free a partner on the same leaf switch, and name each node's switch with --leaves"
+		return "the uplinks to its partners, or its own cables: no partner is known to share its leaf switch",
+			"check those uplinks, or add a partner on the same leaf switch, and name each node's switch with --leaves"
 	case leafUplink:
 		return "the uplink of its leaf switch: it is fast with another node that is slow with the rest",
 			"check that the uplinks of that switch are up at their full rate"

@@ -3,6 +3,8 @@ package accept
 import (
 	"slices"
 
+	"busbw/coordinator/pairs"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
@@ -26,7 +28,33 @@ func (in *Input) doubtNode(p *problem) {
 		f.Measured.OfPaths, f.Remedy = true, repairLinksFirst
 	case f.Measured.Collective.Nodes > 2: // with new partners, a block can cross more uplinks, and its own flows collide
 		f.Measured.OfPaths, f.Remedy = true, ruleOutUplinks
+	case in.Table.IsAloneOnLeaf(f.Node) && in.concernsAllPorts(f):
+		f.Measured.OfPaths, f.Remedy = true, ruleOutUplinks
 	}
+}
+
+// concernsAllPorts reports whether a test between nodes names no port of its node, or has failed on each.
+func (in *Input) concernsAllPorts(f *record.Finding) bool {
+	isOfSameTest := func(o record.Finding) bool {
+		return o.ID == f.ID && o.Node == f.Node && o.Measured.Network && o.Verdict == record.Fail
+	}
+	return f.Device == record.Device{} || sliceutil.Count(in.Findings, isOfSameTest) >= in.Table.Ports()
+}
+
+// mayBeBehindUplinks reports whether uplinks would explain a culprit, because no other tested node is known to share its leaf switch.
+// If the switches are not known, that is assumed only of a node that joins a running cluster. Slow uplinks slow all ports of a node,
+// and busy ones make its rate vary.
+func (in *Input) mayBeBehindUplinks(c *pairs.Culprit) bool {
+	node := c.Nodes[0]
+	isAlone := in.Table.IsAloneOnLeaf(node)
+	if mayBeAlone := in.isReplacement() && in.Table != nil && !in.Table.HasNeighbour(node); !isAlone && !mayBeAlone {
+		return false
+	}
+	isOnAllPorts := c.Rails == nil || len(c.Rails) >= in.Table.Ports()
+	varies := func(o pairs.Culprit) bool {
+		return isPortOrNode(&o) && o.Nodes[0] == node && o.Unsteady == nil && !o.Steady && o.GBps > pairs.FailedGBps
+	}
+	return isOnAllPorts && (isAlone || in.Table.Ports() > 1) || slices.ContainsFunc(in.Pairs.Culprits, varies)
 }
 
 // hasSlowLinks reports whether the pair stage or the pairs on NCCL found anything slow outside one node.

@@ -3,7 +3,6 @@ package accept
 import (
 	"slices"
 
-	"busbw/coordinator/pairs"
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware/findingid"
@@ -80,13 +79,6 @@ func (in *Input) lacksPartners(r *Report) bool {
 		return true
 	}
 	return len(r.Partners) > 0 && sliceutil.All(r.Partners, func(n NodeReport) bool { return r.Unfit(&n) != "" })
-}
-
-// mayBeBehindUplinks reports whether slow uplinks would explain a culprit: it is a whole node that joins a running cluster,
-// and no other tested node is known to share its leaf switch.
-func (in *Input) mayBeBehindUplinks(c *pairs.Culprit) bool {
-	isOnAllRails := c.Kind == pairs.Node && in.Table != nil && in.Table.Ports() > 1
-	return in.isReplacement() && isOnAllRails && !in.Table.HasNeighbour(c.Nodes[0])
 }
 
 // AloneText says what the acceptance of a single node leaves open.

@@ -167,6 +167,8 @@ type acceptRun struct {
 
 	extraResults map[string][]record.Result // by the name of their file: the pair tests that only the page shows
 
+	failedInCollectives []cluster.Member // see lastPairs
+
 	steadiness     steadiness
 	whyOverTCP     string // why the pair tests fell back to TCP, which one node can cause; "" if they did not
 	pairsOverRDMA  bool   // the pair stage has used the RDMA ports

@@ -121,6 +121,7 @@ func (a *acceptRun) collectiveStage(ctx context.Context, members []cluster.Membe
 		errs = append(errs, a.searchUnsteadyPorts(ctx, good))
 	}
 	if !slices.ContainsFunc(errs, endsAcceptance) {
+		a.failedInCollectives = without(good, a.notFailed(good))
 		errs = append(errs, a.recheckPairs(ctx, a.notFailed(good)))
 	}
 	if !slices.ContainsFunc(errs, endsAcceptance) {

@@ -43,13 +43,15 @@ func (a *acceptRun) pairsAfterSoak(ctx context.Context, members []cluster.Member
 }
 
 // lastPairs runs a pair test with the limits of the pair stage. The report is nil if the stage was not repeated.
-// Workers on one machine have no network to test.
+// Workers on one machine have no network to test. The nodes that have failed in the collectives take part too: if their uplink was the
+// cause, a node that remained on their leaf would be slow with everyone else.
 func (a *acceptRun) lastPairs(ctx context.Context, members []cluster.Member, adjust func(*pairRun)) (*pairs.Report, error) {
 	path := a.steadiness.path
 	if a.input.Pairs == nil || a.input.Table.OneMachine {
 		return nil, nil
 	}
 	hasNoBaseline := func(m cluster.Member) bool { return !slices.Contains(a.input.Table.Nodes, m.Host) }
+	members = without(a.members, without(a.members, slices.Concat(members, a.failedInCollectives)))
 	if members = slices.DeleteFunc(slices.Clone(a.remaining(members)), hasNoBaseline); len(members) < 2 {
 		return nil, nil
 	}

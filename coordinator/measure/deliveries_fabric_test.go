@@ -18,14 +18,6 @@ const maxBusyMinutes = 25
 
 const slowUplinkRow = "slow-uplink"
 
-// maxWronged returns in how many of a row's acceptances a healthy node may fail.
-func (row *deliveryRow) maxWronged(acceptances int) int {
-	if row.name == slowUplinkRow { // one that becomes slow in the last pairs looks like its nodes
-		return acceptances / 100
-	}
-	return 0
-}
-
 // namesOtherTraffic reports whether the conclusion does.
 func namesOtherTraffic(r *accept.Report) bool {
 	return strings.Contains(r.Conclusion.Behind+r.Conclusion.Next, "other traffic")

@@ -127,3 +127,20 @@ func TestSuspectBehindASlowUplinkMeetsItsLeaf(t *testing.T) {
 		}
 	})
 }
+
+// Nodes 4 and 5 miss a limit in their block, and node 3 of the same leaf does not.
+func TestLastPairsKeepTheNodesThatFailedInCollectives(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	for _, soak := range []time.Duration{0, 4 * time.Minute} {
+		simulate(t, fmt.Sprint(soak), func(t *testing.T) {
+			a := newSiteAcceptance(t, 17026, 8, simcluster.HGXPorts, simcluster.Oversubscribed)
+			a.LeafNodes, a.opts.MaxOversubscription, a.opts.Soak = 3, a.Ratio, soak
+			a.Faults = []simcluster.Fault{{Kind: simcluster.SlowUplinks, Node: 5, Share: 0.667, From: 368 * time.Second}}
+			if got := a.run(t); got.OK() || strings.Contains(statusLetters(got.Report), "f") {
+				t.Error(screenOf(t, got.Report))
+			}
+		})
+	}
+}

@@ -118,7 +118,7 @@ type deliveryRow struct {
 	fabrics      []simcluster.Fabric
 	ports, nodes []int
 	plant        func(*siteAcceptance)
-	goals        []deliveryGoal // besides that no healthy node fails; see maxWronged
+	goals        []deliveryGoal // besides that no healthy node fails
 }
 
 func oneFault(kinds ...simcluster.FaultKind) func(*siteAcceptance) {
@@ -246,7 +246,7 @@ func TestTableOfDeliveries(t *testing.T) {
 				fmt.Sprintf("| `%s` | %d | %s | %s | %d | %.1f |", row.name, count, n.faulty, n.healthy, n.accepted, stats.Median(n.minutes)))
 			t.Logf("%d acceptances failed a healthy node, %d passes left a step, and %d passed or named other traffic in time",
 				n.wronged, n.leftAStep, n.settled)
-			if n.wronged > row.maxWronged(len(n.minutes)) {
+			if n.wronged > 0 {
 				t.Errorf("missed the goal: a healthy node failed in %d acceptances", n.wronged)
 			}
 			for _, goal := range row.goals {

@@ -21,7 +21,7 @@
 // uplink. It does not name an unsteady switch or uplink, and may blame their ports.
 //
 // Where the data cannot decide, the [Report] proposes further measurements. None can tell a node that is alone on its leaf switch from
-// that switch's uplink, so such a node can fail for its uplink.
+// that switch's uplink. If the leaves are known, package accept leaves such a node unverified.
 //
 // # An example
 //

@@ -129,6 +129,11 @@ func (t *Table) HasNeighbour(node string) bool {
 	return own != "" && sliceutil.Count(t.Leaf, func(leaf string) bool { return leaf == own }) > 1
 }
 
+// IsAloneOnLeaf reports whether the leaf switch of a node is known, and no other node of the table is known to be on it. t may be nil.
+func (t *Table) IsAloneOnLeaf(node string) bool {
+	return t != nil && slices.Contains(t.Nodes, node) && t.leaf(slices.Index(t.Nodes, node)) != "" && !t.HasNeighbour(node)
+}
+
 // leafPair is two leaf switches, in alphabetical order.
 type leafPair struct{ a, b string }
 
