@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/hardware/findingid"
@@ -52,6 +53,10 @@ func (in *Input) conclude(r *Report) {
 	if r.OK() && in.isRetest() {
 		command, note := in.deliveryAdvice()
 		a.command, a.note = command, strings.TrimPrefix(a.note+"; "+note, "; ")
+	}
+	if len(in.ReplacedPartners) > 0 && slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Status == Unverified }) {
+		reasons := textfmt.List(sliceutil.Map(in.ReplacedPartners, ReplacedPartner.String), 2) // too few may have remained
+		a.note = strings.TrimSuffix(textfmt.OneLine(reasons)+"; "+a.note, "; ")
 	}
 	if hint := in.fasterInterface(); hint != "" {
 		a.note = strings.TrimSuffix(hint+"; "+a.note, "; ")

@@ -46,12 +46,13 @@ type Input struct {
 
 	Invocation
 
-	Partners, ReplacedPartners []string // with --only: those of Nodes that are not being accepted, and earlier ones
-	Count                      int      // --nodes; 0 if it was not given
-	OtherWorkers               []string // those that were present, and are not among Nodes
-	LostHosts                  []string // those whose worker is dead, and that are not among Nodes
-	HasMinimum                 bool     // --min or --min-both was given
-	MaxOversubscription        float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
+	Partners            []string // with --only: those of Nodes that are not being accepted
+	ReplacedPartners    []ReplacedPartner
+	Count               int      // --nodes; 0 if it was not given
+	OtherWorkers        []string // those that were present, and are not among Nodes
+	LostHosts           []string // those whose worker is dead, and that are not among Nodes
+	HasMinimum          bool     // --min or --min-both was given
+	MaxOversubscription float64  // stated ratio of a leaf's ports to its uplinks; 0: the profile's
 
 	Interfaces  []string // phrases that name those of the pair tests, if they used TCP
 	PairCaveats []string // what the pair tests left out: GPU memory, ports or leaves

@@ -9,6 +9,11 @@ import (
 	"busbw/reports/record"
 )
 
+// A ReplacedPartner took part in an earlier attempt, whose results were discarded.
+type ReplacedPartner struct{ Node, Why string }
+
+func (p ReplacedPartner) String() string { return p.Node + " is unfit as a partner: " + p.Why }
+
 // setPartnersAside moves the partners of --only out of the report's nodes. They were judged like the others, so that
 // a fault is put on the right node, but no list accepts or rejects them.
 func (r *Report) setPartnersAside(partners []string) {
@@ -92,7 +97,8 @@ func (in *Input) partnersClause(r *Report) (clause string) {
 		}
 		return "; " + AloneText + clause
 	}
-	var fit, unfit []string
+	var fit []string
+	unfit := sliceutil.Map(in.ReplacedPartners, func(p ReplacedPartner) string { return p.Node })
 	for i := range r.Partners {
 		if n := &r.Partners[i]; r.Unfit(n) == "" {
 			fit = append(fit, n.Node)
@@ -103,7 +109,7 @@ func (in *Input) partnersClause(r *Report) (clause string) {
 	if len(fit) > 0 {
 		clause += "; partners: " + textfmt.Hostlist(fit)
 	}
-	if unfit = slices.Concat(in.ReplacedPartners, unfit); len(unfit) > 0 {
+	if len(unfit) > 0 {
 		clause += "; busy or unfit as partners: " + textfmt.Hostlist(unfit)
 	}
 	return textfmt.OneLine(clause)

@@ -40,7 +40,7 @@ func TestWhichPartnersAreUnfit(t *testing.T) {
 }
 
 func TestHeadlineListsFitPartnersFirst(t *testing.T) {
-	lists := func(replaced []string, partners ...NodeReport) (got []string) {
+	lists := func(replaced []ReplacedPartner, partners ...NodeReport) (got []string) {
 		in := Input{Nodes: []string{"a", "b"}, ReplacedPartners: replaced}
 		for _, clause := range strings.Split(in.partnersClause(&Report{Partners: partners}), ";")[1:] {
 			_, nodes, _ := strings.Cut(clause, ": ")
@@ -49,6 +49,6 @@ func TestHeadlineListsFitPartnersFirst(t *testing.T) {
 		return got
 	}
 	bad := NodeReport{Node: "bad", Findings: []record.Finding{failureAt("bad", findingid.GPUXid)}}
-	expectValues(t, "[] [(good) (bad)] [(old)]", lists(nil), lists(nil, bad, NodeReport{Node: "good"}), lists([]string{"old"}))
+	expectValues(t, "[] [(good) (bad)] [(old)]", lists(nil), lists(nil, bad, NodeReport{Node: "good"}), lists([]ReplacedPartner{{Node: "old"}}))
 	expectValues(t, "; "+AloneText, (&Input{Nodes: []string{"a"}}).partnersClause(new(Report)))
 }

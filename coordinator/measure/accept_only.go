@@ -13,6 +13,7 @@ import (
 
 	"busbw/coordinator/accept"
 	"busbw/coordinator/cluster"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/record"
 	"busbw/reports/store"
 )
@@ -31,9 +32,10 @@ type lineup struct {
 	spares   []cluster.Member // best first
 	reserves []cluster.Member // replaced only because of their NCCL
 	held     []cluster.Member // reserved so far
-	replaced []string
-	changed  bool // partners were replaced or added during this attempt
-	final    bool // this attempt is the last
+	replaced []accept.ReplacedPartner
+	failures map[string]accept.Untested // by host: the named nodes that have failed in a discarded attempt
+	changed  bool                       // partners were replaced or added during this attempt
+	final    bool                       // this attempt is the last
 }
 
 // newLineup chooses partners for the named nodes: those with as many ranks, and of these the nearest in node order,
@@ -42,7 +44,7 @@ func newLineup(members []cluster.Member, only []string) (*lineup, error) {
 	if len(only) == 0 {
 		return nil, nil
 	}
-	l, names := &lineup{all: members}, cluster.NewNames(only)
+	l, names := &lineup{all: members, failures: map[string]accept.Untested{}}, cluster.NewNames(only)
 	if l.named, l.spares = names.Split(members); len(l.named) == 0 {
 		return nil, fmt.Errorf("--only: %w", NoSuchWorkerError(only))
 	}
@@ -85,7 +87,7 @@ func (l *lineup) fill() {
 func (l *lineup) recall(nodes int) {
 	for ; len(l.reserves) > 0 && len(l.named)+len(l.partners) < nodes; l.reserves = l.reserves[1:] {
 		l.partners = append(l.partners, l.reserves[0])
-		l.replaced = slices.DeleteFunc(l.replaced, func(host string) bool { return host == l.reserves[0].Host })
+		l.replaced = slices.DeleteFunc(l.replaced, func(p accept.ReplacedPartner) bool { return p.Node == l.reserves[0].Host })
 	}
 }
 
@@ -154,11 +156,30 @@ func (a *acceptRun) reviewLineup(ctx context.Context) error {
 	partnersMatter := slices.ContainsFunc(r.Statuses(), func(s accept.NodeStatus) bool { return s.Status != accept.Failed })
 	switch {
 	case partnersMatter && (a.replacePartners(r) || a.addPartners(r)):
+		a.lineup.keepFailures(r)
 		return errors.New("partners were changed")
 	case r.AllExcluded() && a.input.Pairs != nil: // later stages would measure only the partners
 		return errNamedNodesFailed
 	}
 	return nil
+}
+
+// keepFailures keeps the named nodes that have failed from passing a later attempt, which may not show the fault again.
+func (l *lineup) keepFailures(r *accept.Report) {
+	for _, n := range sliceutil.Pointers(r.Nodes) {
+		if n.Status == accept.Failed {
+			l.failures[n.Node] = accept.Untested{Test: "the attempt with other partners", Why: "it failed: " + r.Unfit(n),
+				Remedy: "look for a fault that comes and goes"}
+		}
+	}
+}
+
+// earlierFailure returns what keepFailures has kept of a node. l may be nil.
+func (l *lineup) earlierFailure(m cluster.Member) accept.Untested {
+	if l == nil {
+		return accept.Untested{}
+	}
+	return l.failures[m.Host]
 }
 
 // replacePartners replaces the unfit partners if enough remain, and reports whether it did. A partner that lacks CUDA or NCCL
@@ -170,7 +191,7 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 		return false
 	}
 	var unfit, lacking []cluster.Member
-	var notes []string
+	var reasons []accept.ReplacedPartner
 	for _, m := range l.partners {
 		why := whyFaulty(m, r)
 		if why == "" && len(unfit) < len(l.spares) { // it still serves for the other tests, so it stays unless it has a successor
@@ -179,7 +200,7 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 			}
 		}
 		if why != "" {
-			unfit, notes = append(unfit, m), append(notes, fmt.Sprintf("%s is unfit as a partner: %s", m.Host, why))
+			unfit, reasons = append(unfit, m), append(reasons, accept.ReplacedPartner{Node: m.Host, Why: why})
 		}
 	}
 	nodes := len(l.named) + len(l.partners)
@@ -187,8 +208,8 @@ func (a *acceptRun) replacePartners(r *accept.Report) bool {
 	if len(unfit) == 0 || nodes-len(unfit)+len(l.spares)+len(reserves) < minPairNodes {
 		return false
 	}
-	a.printNotes(append(notes, "starting again without them"))
-	l.partners, l.replaced, l.changed = without(l.partners, unfit), append(l.replaced, hostNames(unfit)...), true
+	a.printNotes(append(sliceutil.Map(reasons, accept.ReplacedPartner.String), "starting again without them"))
+	l.partners, l.replaced, l.changed = without(l.partners, unfit), append(l.replaced, reasons...), true
 	l.reserves = reserves
 	l.fill()
 	l.recall(minPairNodes)

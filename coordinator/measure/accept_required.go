@@ -63,7 +63,8 @@ func (a *acceptRun) needsNCCLForPorts(m cluster.Member) bool {
 func (a *acceptRun) untested() map[string]accept.Untested {
 	out, hasPorts, withNCCL := map[string]accept.Untested{}, a.hostsWithPorts(), len(a.able(a.members, onNCCL))
 	for _, m := range a.members {
-		u := cmp.Or(a.busy[m.Host], a.missedStage(m), a.untestedPorts(m, hasPorts[m.Host]), a.untestedOnNCCL(m, withNCCL))
+		u := cmp.Or(a.busy[m.Host], a.lineup.earlierFailure(m), a.missedStage(m),
+			a.untestedPorts(m, hasPorts[m.Host]), a.untestedOnNCCL(m, withNCCL))
 		if u != (accept.Untested{}) {
 			out[m.Host] = u
 		}

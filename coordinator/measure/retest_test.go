@@ -285,3 +285,44 @@ func TestPartnersWithoutNCCLReturnIfTheirSuccessorsFail(t *testing.T) {
 		})
 	}
 }
+
+func TestUnverifiedRetestSaysWhyAPartnerWasReplaced(t *testing.T) {
+	simulate(t, "accept", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 3, 2, twoNodeLimits)
+		o.Only, o.MinGBps, sim.GPUs.NoNCCL, sim.TopologyOf = []string{"gpu000"}, 45, []int{2}, sim.FullTopology
+		sim.Findings = []record.Finding{{ID: findingid.PCIeLink, Verdict: record.Fail, Node: "gpu001", Subject: "slot 3", Got: "x8"}}
+		got := mustAccept(t, sim, o)
+		screen := strings.Join(strings.Fields(screenOf(t, got.Report)), " ")
+		if statusLetters(got.Report) != "u" || !strings.Contains(screen, "gpu001 is unfit as a partner: slot 3: x8") {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
+}
+
+// The fault of node 0 shows only until the acceptance starts again without node 2.
+func TestFailureOutlastsAChangeOfPartners(t *testing.T) {
+	simulate(t, "accept", func(t *testing.T) {
+		sim, o := gpuAcceptance(t, 8, 2, "")
+		o.Only, o.MinGBps = []string{"gpu000", "gpu001"}, 45
+		for _, node := range []string{"gpu002", "gpu000"} {
+			sim.Findings = append(sim.Findings, record.Finding{ID: findingid.PCIeLink, Verdict: record.Fail, Node: node, Subject: "slot", Got: "x8"})
+		}
+		got, err := Accept(t.Context(), setupOn(sim, onLine{"starting again", func() { sim.Findings = sim.Findings[:1] }}), o)
+		if err != nil || statusLetters(got.Report) != "up" || !strings.Contains(got.Conclusion.Behind, "slot: x8") {
+			t.Error(err, screenOf(t, got.Report))
+		}
+	})
+}
+
+// onLine calls do whenever the text is written.
+type onLine struct {
+	text string
+	do   func()
+}
+
+func (w onLine) Write(b []byte) (int, error) {
+	if strings.Contains(string(b), w.text) {
+		w.do()
+	}
+	return len(b), nil
+}
