@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,6 +33,9 @@ func TestScreenOfAnEarlierFailure(t *testing.T) {
 		var screen strings.Builder
 		if err := r.WriteTable(&screen, ""); err != nil || !r.Conclusion.Failed() {
 			t.Fatalf("%s: %+v, %v", release, r.Conclusion, err)
+		}
+		if !slices.Equal(r.Screen.NotExamined, []string{"GPUs"}) {
+			t.Errorf("%s: not examined: %q", release, r.Screen.NotExamined)
 		}
 		for _, want := range c.want {
 			if !strings.Contains(screen.String(), want) {
