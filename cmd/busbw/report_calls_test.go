@@ -96,6 +96,7 @@ func TestCallsHideNoFault(t *testing.T) {
 		"two ranks use one GPU": log + "gpu000:4100:4100 [0] init.cc:720 NCCL WARN Duplicate GPU detected : rank 0 and rank 1 both on CUDA " +
 			"device 1000\nncclInvalidUsage: This usually reflects invalid usage of NCCL library.\n",
 		"Xid 79": long + "[123.4] NVRM: Xid (PCI:0000:3b:00): 79, pid=1, GPU has fallen off the bus.\n",
+		"Xid 48": log + "gpu000:4100:4100 [0] a.cc:1 NCCL WARN something odd\n[123.4] NVRM: Xid (PCI:0000:3b:00): 48, pid=1, DBE\n",
 	} {
 		_, out, _, status := reportOfLogs(t, "table", text)
 		if status != exitFound || !strings.Contains(out, fault) || !strings.Contains(out, "reduce_scatter") {

@@ -33,9 +33,8 @@ func (t *Text) check(file string, checker Checker, job *Job) {
 	}
 }
 
-// addChecks adds the problems that busbw check --from finds in the same text, unless t has them. They become warnings, because
-// only the benchmark decides the exit status, unless t has nothing but calls. It adds only a few, failures first, and returns how many it
-// has left out.
+// addChecks adds the problems that busbw check --from finds in the same text, unless t has them. They become warnings if a
+// benchmark or a failed job decides the exit status. It adds only a few, failures first, and returns how many it has left out.
 func (t *Text) addChecks(found []record.Finding) (more int) {
 	const maxAdded = 8
 	t.ruleOutMemlock(found)
@@ -47,9 +46,10 @@ func (t *Text) addChecks(found []record.Finding) (more int) {
 	}
 	type key struct{ subject, got string }
 	seen := map[key]bool{}
+	isDecided := t.Records > 0 || len(t.Runs) > 0 || t.Bad()
 	var added []record.Finding
 	for _, f := range slices.Concat(with(record.Fail), with(record.Warn)) {
-		if t.Workload == nil || len(t.Findings) > 0 {
+		if isDecided {
 			f.Verdict = record.Warn
 		}
 		f.Subject, f.Node, f.Evidence = strings.TrimPrefix(f.Node+": "+f.Subject, ": "), "", nil
