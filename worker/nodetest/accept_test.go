@@ -84,6 +84,11 @@ const testLimits = `limits:
   - {test: pair both ways, at_least: 0.001, unit: GB/s, source: 'this test'}
 `
 
+// limitsWithoutNCCL returns the testLimits that a machine without NCCL can pass.
+func limitsWithoutNCCL() string {
+	return regexp.MustCompile(`.*engine: nccl.*\n`).ReplaceAllString(testLimits, "")
+}
+
 // learnLimits returns the limits that busbw learns from the acceptance in dir.
 func learnLimits(t *testing.T, dir string) string {
 	t.Helper()

@@ -24,8 +24,8 @@ func TestCheckDoesNotPassGPUsThatItCannotRead(t *testing.T) {
 		"check --watch 0 --format status --profile hgx-h100-ndr": "unverified ",
 		"check --watch 0 --profile hgx-h100-ndr":                 "not judged  GPU driver; ",
 	} {
-		if code, out, errs := runIn(t, dir, m, strings.Fields(command)...); code != 0 || !strings.Contains(out, want) {
-			t.Errorf("%s: exit %d, want 0 and %q\n%s%s", command, code, want, errs, out)
+		if code, out, errs := runIn(t, dir, m, strings.Fields(command)...); code != 1 || !strings.Contains(out, want) {
+			t.Errorf("%s: exit %d, want 1 and %q\n%s%s", command, code, want, errs, out)
 		}
 	}
 }

@@ -30,9 +30,7 @@ func TestDefaults(t *testing.T) {
 		c := startForAcceptance(t, New(p, 1), New(p, 2))
 		a := runAccept(t, t.TempDir(), append([]string{"--profile", p.Profile}, c.join...))
 		t.Log(a.output)
-		if a.code != 0 {
-			t.Errorf("exit status %d", a.code)
-		}
+		a.expectPassExceptOnNCCL(t)
 	})
 	t.Run("data", func(t *testing.T) {
 		a, b := New(p, 1), New(p, 2)

@@ -80,7 +80,7 @@ func verdictsOf(found []record.Finding, id string) (out []string) {
 }
 
 func acceptFlags(t *testing.T, dir string, ms ...*Machine) []string {
-	writeProfile(t, dir, ms[0].Profile, testLimits)
+	writeProfile(t, dir, ms[0].Profile, limitsWithoutNCCL())
 	return append(strings.Fields("--nodes 2 --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms --engine native"), start(t, ms...)...)
 }
 

@@ -21,8 +21,12 @@ func TestAcceptFieldPlatforms(t *testing.T) {
 			first, second := New(p, 1), New(p, 2)
 			first.WithoutNCCL = len(first.gpus) == 1 // the fakes run on one host, so NCCL would see one GPU twice
 			second.WithoutNCCL = first.WithoutNCCL
+			limits := testLimits
+			if first.WithoutNCCL {
+				limits = limitsWithoutNCCL()
+			}
 			join, dir := startWith(t, []string{"--ranks", strconv.Itoa(min(2, len(first.gpus)))}, first, second), t.TempDir()
-			if err := os.WriteFile(dir+"/own.yaml", []byte("name: own\n"+testLimits), 0o600); err != nil {
+			if err := os.WriteFile(dir+"/own.yaml", []byte("name: own\n"+limits), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			a := runAccept(t, dir, append(strings.Fields("--nodes 2 --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms"), join...))

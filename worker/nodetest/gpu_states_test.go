@@ -162,7 +162,7 @@ func TestNCCLHasItsStackUnderAnUnlimitedLimit(t *testing.T) {
 func TestGPUThatCUDALeavesOut(t *testing.T) {
 	t.Parallel()
 	u := newUser(t, smallMachine("workstation", 1, "FAKECUDA_DEVICES=1"))
-	expectAll(t, u.enter(checkStatus, 0), "unverified ")
+	expectAll(t, u.enter(checkStatus, 1), "unverified ")
 	expectAll(t, u.enter(oneCase+"-g 2", 1), "CUDA leaves out 1")
 	expectAll(t, oneLine(u.enter(shortened("busbw accept"), 3)), "could not be verified", "CUDA does not list it")
 }

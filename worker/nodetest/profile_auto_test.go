@@ -38,9 +38,7 @@ func TestAutoProfile(t *testing.T) {
 	for _, p := range nvidiaPlatforms() {
 		t.Run(p.Name+"/healthy", func(t *testing.T) {
 			a := acceptAtShare(t, p, 1)
-			if a.code != 0 {
-				t.Errorf("exit %d", a.code)
-			}
+			a.expectPassExceptOnNCCL(t)
 			for _, f := range a.findings {
 				if (f.Verdict == record.Warn || f.Verdict == record.Fail) && f.ID != findingid.HiddenDevices {
 					t.Errorf("%+v", f)

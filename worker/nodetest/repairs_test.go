@@ -219,7 +219,7 @@ func TestFromTheRepairToTheSignature(t *testing.T) {
 				m.keepPortsSteady()
 			}
 			join, workers := startWorkers(t, built, t.TempDir(), nil, machines...)
-			writeProfile(t, dir, p.Profile, regexp.MustCompile(`.*engine: nccl.*\n`).ReplaceAllString(testLimits, ""))
+			writeProfile(t, dir, p.Profile, limitsWithoutNCCL())
 			flags := strings.Fields("--nodes 3 --profile ./own.yaml --time 2ms --bytes 64K --watch 10ms --memory host")
 			want := []accept.Status{accept.Passed, accept.Passed, accept.Failed}
 			if a := runAccept(t, dir, append(flags, join...)); a.code != 3 || !slices.Equal(a.statuses, want) {

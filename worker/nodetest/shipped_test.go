@@ -38,6 +38,31 @@ func isAboutNCCL(f record.Finding) bool {
 	return strings.Contains(f.Subject, ", "+record.NCCLEngine) || strings.Contains(f.Want, "NCCL's log")
 }
 
+// expectPassExceptOnNCCL is for healthy machines without NCCL. If the profile has limits for it, they are unverified for that alone.
+func (a acceptance) expectPassExceptOnNCCL(t *testing.T) {
+	t.Helper()
+	withoutNCCL, withFastPairs := map[string]bool{}, map[string]bool{}
+	for _, f := range a.findings {
+		switch {
+		case f.ID == findingid.RequiredTest && f.Subject == "tests on NCCL":
+			withoutNCCL[f.Node] = true
+		case f.ID == findingid.Pairs && f.Verdict == record.Pass:
+			withFastPairs[f.Node] = true
+		case f.ID == findingid.RequiredTest, f.ID == findingid.Pairs, f.Verdict == record.Fail:
+			t.Errorf("%+v", f)
+		}
+	}
+	delete(withFastPairs, "")
+	delete(withoutNCCL, "")
+	code, status, lacking := 0, accept.Passed, 0
+	if len(withoutNCCL) > 0 {
+		code, status, lacking = 3, accept.Unverified, 2
+	}
+	if a.code != code || !slices.Equal(a.statuses, []accept.Status{status, status}) || len(withoutNCCL) != lacking || len(withFastPairs) != 2 {
+		t.Errorf("exit %d, statuses %q; %v lack NCCL, and %v passed the pairs", a.code, a.statuses, withoutNCCL, withFastPairs)
+	}
+}
+
 // Two healthy machines pass the shipped limits without a warning, and only NCCL's limits stay unknown.
 func TestShippedLimits(t *testing.T) {
 	for _, p := range append(Platforms(), blackwellUltraPlatforms()...) {
@@ -47,12 +72,10 @@ func TestShippedLimits(t *testing.T) {
 		t.Run(p.Name, func(t *testing.T) {
 			c, dir := startForAcceptance(t, New(p, 1), New(p, 2)), t.TempDir()
 			a := c.accept(t, dir, p.Profile)
-			want := 0
-			if p.Name == "l40s" { // its profile has no limits, and two nodes are too few to compare: the verdict is unknown
-				want = 3
-			}
-			if a.code != want {
-				t.Errorf("exit %d, expected %d", a.code, want)
+			if p.Name != "l40s" {
+				a.expectPassExceptOnNCCL(t)
+			} else if a.code != 3 { // its profile has no limits, so the pairs have no reference
+				t.Errorf("exit %d, expected 3", a.code)
 			}
 			if strings.Contains(a.output, "diagnosis,") {
 				t.Error("healthy nodes have a diagnosis")

@@ -115,7 +115,7 @@ func TestProfileOfPairsAndCheck(t *testing.T) {
 		{append([]string{"pairs", "--bytes", "64K", "--time", "1ms", "--output", results, "--profile", profile}, join...), exitFound,
 			"--profile " + profile},
 		{[]string{"pairs", "--from", results, "--profile", profile}, exitFound, "fast: a test"},
-		{[]string{"pairs", "--from", results, "--profile", "hgx-h100-ndr"}, exitOK, "profile hgx-h100-ndr has no limit for pairs over tcp"},
+		{[]string{"pairs", "--from", results, "--profile", "hgx-h100-ndr"}, exitFail, "profile hgx-h100-ndr has no limit for pairs over tcp"},
 		{[]string{"check", "--watch", "0", "--profile", profile, "--all"}, anyStatus, "64 active ports of 800 Gb/s"},
 		{append([]string{"check", "--watch", "0", "--profile", profile, "--all"}, join...), anyStatus, "64 active ports of 800 Gb/s"},
 	} {
