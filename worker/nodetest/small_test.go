@@ -125,6 +125,7 @@ func TestSmallMachinesWorkByDefault(t *testing.T) {
 }
 
 // The same holds for small clusters. The fakes' rates mean nothing, so the acceptance has limits that any rate meets.
+// It leaves only a node unverified that has fewer GPUs than another of its type.
 func TestSmallClustersWorkByDefault(t *testing.T) {
 	for name, platforms := range map[string][]string{
 		"two servers":   {"lab-server", "lab-server"},
@@ -148,9 +149,16 @@ func TestSmallClustersWorkByDefault(t *testing.T) {
 				for i, p := range platforms {
 					machines = append(machines, smallMachine(p, i+1, memory))
 				}
-				join := strings.Join(start(t, machines...), " ")
+				join := fmt.Sprintf(" %s --nodes %d", strings.Join(start(t, machines...), " "), len(machines))
+				smaller := slices.Index(platforms, "ethernet-1")
 				for _, line := range lines {
-					u.follow(fmt.Sprintf("%s %s --nodes %d", line, join, len(machines)))
+					if smaller < 0 || !strings.HasPrefix(line, accept) {
+						u.follow(line + join)
+						continue
+					}
+					host := machines[smaller].Host
+					expectAll(t, u.enter(shortened(line+join), 3), host+": GPUs: 1, but another node of its type has more",
+						fmt.Sprintf("UNKNOWN: 1 of %d nodes could not be verified (%s)", len(machines), host))
 				}
 			}
 		})
