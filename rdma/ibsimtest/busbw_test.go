@@ -162,9 +162,15 @@ func (b busbw) execute(args ...string) (out string, status int) {
 // expect compares the exit status and the findings that are not passes. Each of want is the start of one finding.
 func (b busbw) expect(name string, status int, got, want []string) {
 	b.t.Helper()
+	has := func(verdict string) bool {
+		return slices.ContainsFunc(want, func(w string) bool { return strings.HasPrefix(w, verdict) })
+	}
 	wantStatus := 0
-	if slices.ContainsFunc(want, func(w string) bool { return strings.HasPrefix(w, "fail") }) {
+	switch {
+	case has("fail"):
 		wantStatus = 3
+	case has("unknown"):
+		wantStatus = 1
 	}
 	slices.Sort(got)
 	if status != wantStatus || !slices.EqualFunc(got, slices.Sorted(slices.Values(want)), strings.HasPrefix) {
