@@ -146,3 +146,27 @@ func TestCheckStatusesWithAProfile(t *testing.T) {
 	}
 	expectValues(t, "a unverified [16 1] b unverified [13] c failed [15] d unverified [18] e unverified [] f passed []", got...)
 }
+
+// Three of five nodes slow down in the soak. Only those that lose clearly more than most are blamed.
+func TestSlowdownsOfMostNodes(t *testing.T) {
+	for want, kept := range map[string][]float64{"uffpp": {0.88, 0.7, 0.5}, "uuupp": {0.7, 0.7, 0.7}} {
+		in := passingNodes(5)
+		for i, share := range kept {
+			f := failureAt(in.Nodes[i], findingid.Soak)
+			f.Measured.Kept, f.Got = share, fmt.Sprint(share)
+			in.Findings = append(in.Findings, f)
+		}
+		if got := statusLetters(Judge(in)); got != want {
+			t.Errorf("%v: %s, expected %s", kept, got, want)
+		}
+	}
+}
+
+// Under the profile auto, nobody has said that such a node was ordered with more.
+func TestNodeWithHalfOfTheGPUsIsOfAnotherType(t *testing.T) {
+	for gpus, want := range map[int]fit{4: otherType, 5: measurable} {
+		node := board(h100Model, gpus, 0, 0)
+		in := Input{Profile: &profile.Profile{AsFound: true, GPUs: &profile.GPUs{Count: 8}}, HostMemory: true, Topologies: []record.Topology{node}}
+		expectThat(t, fmt.Sprint(gpus, " GPUs"), fmt.Sprint(want), in.fits()[node.Node])
+	}
+}

@@ -114,7 +114,7 @@ func (in *Input) trainedDownNICs(fits map[string]fit) map[nodeDevice]bool {
 		if fits[t.Node] != otherType {
 			continue
 		}
-		working := sliceutil.Filter(t.NICs, func(x record.NIC) bool { return x.Works() && x.CarriesData() })
+		working := sliceutil.Filter(t.NICs, record.NIC.Works)
 		for _, x := range working {
 			isFaster := func(y record.NIC) bool { return y.MaxGbps == x.MaxGbps && y.Layer == x.Layer && *y.Gbps > *x.Gbps }
 			slow[nodeDevice{t.Node, x.Name}] = isMost(sliceutil.Count(working, isFaster)+1, len(working))

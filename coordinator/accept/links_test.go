@@ -16,6 +16,7 @@ func TestWhenLinksCanExplainALaterTest(t *testing.T) {
 		return Input{Pairs: &pairs.Report{Fabric: []record.Finding{{ID: findingid.Oversubscription, Verdict: v}}}}
 	}
 	onNCCL := Input{Pairs: &pairs.Report{}, Findings: []record.Finding{{ID: findingid.NCCL, Verdict: record.Fail}}}
+	nodeOnNCCL := Input{Pairs: &pairs.Report{}, Findings: []record.Finding{failureAt("a", findingid.NCCL)}}
 	narrowMiss := culprit(pairs.All)
 	narrowMiss.Pairs.Culprits[0].GBps = 44
 	const own = "its own"
@@ -32,6 +33,7 @@ func TestWhenLinksCanExplainALaterTest(t *testing.T) {
 		"a limit among the healthy pairs": {narrowMiss, 2, own},
 		"an uplink":                       {culprit(pairs.Uplink), 2, repairLinksFirst},
 		"an uplink on NCCL":               {onNCCL, 2, repairLinksFirst},
+		"only this node on NCCL":          {nodeOnNCCL, 2, own},
 		"a path":                          {culprit(pairs.Path, "b", "c"), 2, repairLinksFirst},
 		"a shared loss":                   {culprit(pairs.Undecided, "b", "c", "d"), 2, repairLinksFirst},
 		"an exceeded oversubscription":    {fabric(record.Fail), 2, repairLinksFirst},
@@ -53,6 +55,73 @@ func TestSlowLinksExcuseNeitherTheFabricNorAPortOfThePairs(t *testing.T) {
 		p := &problem{finding: f}
 		if in.doubtNode(p); p.finding.Measured.OfPaths {
 			t.Errorf("the paths excuse %s of the node %q", f.ID, f.Node)
+		}
+	}
+}
+
+// withLeaves returns the pairs of three nodes with two ports each.
+func withLeaves(leaves ...string) Input {
+	return Input{Table: &pairs.Table{Nodes: []string{"a", "b", "c"}, Rails: 2, Leaf: leaves}, Pairs: &pairs.Report{}}
+}
+
+func TestWhenItsUplinksCanExplainTheSoakOfANode(t *testing.T) {
+	slow := func(node string, device record.Device, overNetwork bool) record.Finding {
+		f := failureAt(node, findingid.Soak)
+		f.Device, f.Measured.Network = device, overNetwork
+		return f
+	}
+	first, second := slow("a", nicOf(0), true), slow("a", nicOf(1), true)
+	alone, beside := withLeaves("x", "y", "y"), withLeaves("x", "x", "y")
+	for name, c := range map[string]struct {
+		in    Input
+		found []record.Finding
+		want  bool
+	}{
+		"all its ports":              {alone, []record.Finding{first, second}, true},
+		"the node as a whole":        {alone, []record.Finding{slow("a", record.Device{}, true)}, true},
+		"one port":                   {alone, []record.Finding{first}, false},
+		"one port and its GPUs":      {alone, []record.Finding{first, slow("a", gpuOf(0), false)}, false},
+		"one port, and another node": {alone, []record.Finding{first, slow("b", nicOf(1), true)}, false},
+		"beside a node of its leaf":  {beside, []record.Finding{first, second}, false},
+		"the leaves are not known":   {withLeaves(), []record.Finding{first, second}, false},
+	} {
+		c.in.Findings = c.found
+		p := &problem{finding: c.found[0]}
+		if c.in.doubtNode(p); p.finding.Measured.OfPaths != c.want {
+			t.Errorf("%s: its uplinks can explain it: %t", name, !c.want)
+		}
+	}
+}
+
+func TestWhenItsUplinksCanExplainThePairsOfANode(t *testing.T) {
+	slow := func(kind pairs.Kind, isSteady bool, nodes ...string) pairs.Culprit {
+		return pairs.Culprit{Kind: kind, Nodes: nodes, Rails: []int{0}, GBps: 30, Steady: isSteady}
+	}
+	port, varying := slow(pairs.Port, true, "a"), slow(pairs.Port, false, "a")
+	whole, dead, unsteady := slow(pairs.Node, true, "a"), varying, varying
+	whole.Rails, dead.GBps, unsteady.Unsteady = nil, pairs.FailedGBps, &pairs.Dips{}
+	alone, replaced := withLeaves("x", "y", "y"), withLeaves()
+	replaced.HasOnly = true
+	for name, c := range map[string]struct {
+		in       Input
+		culprits []pairs.Culprit
+		want     bool
+	}{
+		"all its ports":                {alone, []pairs.Culprit{whole}, true},
+		"a port whose rate varies":     {alone, []pairs.Culprit{varying}, true},
+		"the same of a replaced node":  {replaced, []pairs.Culprit{varying}, true},
+		"an unsteady port beside one":  {alone, []pairs.Culprit{unsteady, varying}, true},
+		"a steady port":                {alone, []pairs.Culprit{port}, false},
+		"a dead port":                  {alone, []pairs.Culprit{dead}, false},
+		"an unsteady port":             {alone, []pairs.Culprit{unsteady}, false},
+		"another node varies":          {alone, []pairs.Culprit{port, slow(pairs.Port, false, "b")}, false},
+		"a path varies":                {alone, []pairs.Culprit{port, slow(pairs.Path, false, "a", "b")}, false},
+		"beside a node of its leaf":    {withLeaves("x", "x", "y"), []pairs.Culprit{whole, varying}, false},
+		"a delivery of unknown leaves": {withLeaves(), []pairs.Culprit{whole, varying}, false},
+	} {
+		c.in.Pairs = &pairs.Report{Culprits: c.culprits}
+		if c.in.mayBeBehindUplinks(&c.culprits[0]) != c.want {
+			t.Errorf("%s: its uplinks can explain it: %t", name, !c.want)
 		}
 	}
 }
