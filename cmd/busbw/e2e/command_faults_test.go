@@ -325,7 +325,7 @@ func pairsLosesWorkers(c *faultCluster) {
 	run := c.start(pairsArgs)
 	c.awaitResult("p.jsonl.zst", "n4", "n5")
 	c.signal(syscall.SIGKILL, "n4", "n5")
-	const failed = "FAIL: 2 of 5 nodes failed (n4, n5)"
+	const failed = "FAIL: 2 of 5 nodes did not pass (n4, n5)"
 	run.expect(exitFound, failed)
 	c.startAlone("pairs --min 0.00001 --from p.jsonl.zst").expect(exitFound, failed)
 	c.startAlone("report p.jsonl.zst").expect(exitFound, failed)
