@@ -121,7 +121,10 @@ func inputKinds(t *testing.T) []inputKind {
 		{name: "host", text: "gpu1\nsüd-1 slots=8\n", read: byFunction(hostsOfFile), nameLine: 2},
 		{name: "leaves", text: "gpu1 nord\ngpu2 süd\n", read: byFunction(measure.ReadLeaves), want: "gpu2:süd", nameLine: 2},
 		{name: "cable map", text: "node,device,leaf,leaf port\ngpu1,mlx5_0,süd,1\n", want: "süd", nameLine: 2,
-			read: byFunction(func(file string) (any, error) { return (&mapFlags{file: file}).readPrevious() })},
+			read: byFunction(func(file string) (any, error) {
+				stored, err := readMap(file)
+				return stored.Cables, err
+			})},
 		{name: "fabric", text: editedExample(t, "fabric.txt", "leaf1", "süd1"), read: byCommand("map --from FILE"), want: "süd1", nameLine: 3},
 		{name: "pairs", text: pairs, read: byCommand("pairs --from FILE --min 45"), want: "süd-1", nameLine: 4},
 		{name: "pairs in report", text: pairs, read: byCommand("report FILE"), want: "süd-1", nameLine: 4},

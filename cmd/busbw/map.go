@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,7 +89,7 @@ node that has gone is reported as changed, and only once.`,
 	fl := cmd.Flags()
 	fl.StringSliceVar(&f.from, "from", nil,
 		"files or directories with output of ibnetdiscover, iblinkinfo, lldpctl, show lldp, mlxlink -m, ethtool -m")
-	fl.StringVar(&f.file, "output", cableMap, "the map to compare with and overwrite; the previous one is kept as FILE.old")
+	fl.StringVar(&f.file, "output", cableMap, "the map to update; FILE.old keeps the previous one, and FILE.history all earlier rows")
 	formatFlag(fl, &f.format, mapFormats().Names())
 	f.cluster.add(cmd)
 	return cmd
@@ -169,37 +170,52 @@ func (f *mapFlags) run(ctx context.Context, out, errs io.Writer) error {
 	return f.show(out, errs, kept, changes, wrong, unused)
 }
 
-// save writes the map with what it keeps of the previous one, and returns it and the changes.
+// save writes the map with what it keeps of the previous ones, and returns it and the changes.
 func (f *mapFlags) save(now []cables.Cable, nodes []record.Topology, errs io.Writer,
 ) (kept []cables.Cable, changes []cables.Change, err error) {
-	kept = now
-	if _, err := os.Stat(f.file); err == nil && !atomicfile.IsStream(f.file) {
-		before, err := f.readPrevious()
-		if err != nil {
-			return nil, nil, err
-		}
-		var hasNews bool
-		now = cables.KeepNames(before, now, nodes)
-		kept, hasNews = cables.Keep(before, now)
-		changes = cables.Diff(before, now)
-		if len(changes) == 0 && !hasNews {
-			return kept, nil, nil
-		}
-		if err := atomicfile.Replace(f.file+".old", mapKind(), func(w io.Writer) error { return copyFile(w, f.file) }); err != nil {
-			return nil, nil, err
-		}
+	if _, err := os.Stat(f.file); err != nil || atomicfile.IsStream(f.file) {
+		return now, nil, atomicfile.Replace(f.file, mapKind(), cables.File{Cables: now}.Write)
 	}
-	return kept, changes, atomicfile.Replace(f.file, mapKind(), func(w io.Writer) error { return cables.WriteCSV(w, kept) })
+	stored, err := readMap(f.file)
+	if err != nil {
+		return nil, nil, err
+	}
+	historyFile := f.file + ".history"
+	earlier, err := readMap(historyFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, nil, err
+	}
+	before, history := stored.Cables, cables.History(earlier.Cables)
+	now = cables.KeepNames(slices.Concat(earlier.Cables, before), now, nodes)
+	kept, hasNews := cables.Keep(before, now)
+	if changes = cables.Diff(before, now); len(changes) == 0 && !hasNews {
+		return kept, nil, nil
+	}
+	if err := cmp.Or(stored.CheckWritable(), earlier.CheckWritable()); err != nil {
+		return nil, nil, err
+	}
+	if err := atomicfile.Replace(f.file+".old", mapKind(), func(w io.Writer) error { return copyFile(w, f.file) }); err != nil {
+		return nil, nil, err
+	}
+	stored.Cables = history.Restore(before, kept)
+	if rows := cables.Superseded(before, stored.Cables); len(rows) > 0 {
+		earlier.Cables = history.With(rows)
+		if err := atomicfile.Replace(historyFile, mapKind(), earlier.Write); err != nil {
+			return nil, nil, err
+		}
+		fmt.Fprintf(errs, "busbw: note: %s keeps %s of the previous map\n", historyFile, textfmt.Count(len(rows), "row"))
+	}
+	return stored.Cables, changes, atomicfile.Replace(f.file, mapKind(), stored.Write)
 }
 
-// readPrevious reads the map that the new one replaces.
-func (f *mapFlags) readPrevious() ([]cables.Cable, error) {
-	text, err := textio.ReadFile(f.file, cables.MaxFileBytes)
+// readMap reads a map that may be replaced.
+func readMap(path string) (cables.File, error) {
+	text, err := textio.ReadFile(path, cables.MaxFileBytes)
 	if err != nil {
-		return nil, err
+		return cables.File{}, err
 	}
-	before, err := cables.ParseCSV(text, f.file)
-	return before, cmp.Or(err, atomicfile.Check(f.file, mapKind()))
+	stored, err := cables.ParseCSV(text, path)
+	return stored, cmp.Or(err, atomicfile.Check(path, mapKind()))
 }
 
 func mapKind() atomicfile.Kind {

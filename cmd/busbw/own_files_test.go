@@ -122,6 +122,7 @@ func TestNoCommandChangesAnotherFile(t *testing.T) {
 		{command: "plan --profile hgx-h100-ndr --nodes 2 --output f", name: "f", status: exitFail, reads: "--profile ./f", input: profile},
 		{command: "map --from fabric.txt --output f", name: "f", status: exitFail, reads: "--from f", input: fabricText(3)},
 		{command: "map --from fabric.txt", name: cableMap + ".old", status: exitFail, reads: "--from cables.csv.old", input: fabricText(4)},
+		{command: "map --from fabric.txt", name: cableMap + ".history", status: exitFail},
 		{command: "man --output d", name: "d/busbw.1", status: exitFail},
 		{command: "watch --local 2x1 --output f", name: "f", status: exitFail, wrongResults: true},
 		{command: tinySweep + "--output d", name: "d/sweep.json", status: exitUsage},

@@ -379,8 +379,8 @@ func checkStoredHistory(t *testing.T, f releaseFiles) {
 
 func checkStoredCableMap(t *testing.T, f releaseFiles) {
 	stored, err := cables.ParseCSV(f.read(t, "cables.csv"), "cables.csv")
-	if err != nil || len(stored) != 16 {
-		t.Fatalf("%d cables, want 16; %v", len(stored), err)
+	if err != nil || len(stored.Cables) != 16 {
+		t.Fatalf("%d cables, want 16; %v", len(stored.Cables), err)
 	}
 	f.run(t, exitFound, "map --from fabric.txt") // two cables of the example are swapped
 	if _, err := os.Stat(f.path("cables.csv.old")); err == nil {

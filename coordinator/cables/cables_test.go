@@ -105,7 +105,8 @@ func TestChanged(t *testing.T) {
 	if err := WriteCSV(&text, before); err != nil || strings.Contains(text.String(), ",=") {
 		t.Fatalf("%v\n%s", err, text.String())
 	}
-	back, err := ParseCSV(text.Bytes(), "map.csv")
+	file, err := ParseCSV(text.Bytes(), "map.csv")
+	back := file.Cables
 	if err != nil || len(back) != 12 || back[0].Serial != "MT2345" || back[0].Length != "2 m" || back[1].Serial != "=1+1" ||
 		back[7].Rail != 3 {
 		t.Fatalf("%v, %+v", err, back)
@@ -146,15 +147,16 @@ func TestSlow(t *testing.T) {
 
 // TestEditedMap reads a map saved by another program, with reordered columns and numbers such as 1.0.
 func TestEditedMap(t *testing.T) {
-	got, err := ParseCSV([]byte("serial,length,rate,leaf port,leaf,rail,port,device,node\n"+
+	file, err := ParseCSV([]byte("serial,length,rate,leaf port,leaf,rail,port,device,node\n"+
 		",,4xNDR,1.0,leaf1,0.0,1.0,mlx5_0,gpu-01\n,,4xNDR,1.0,leaf2,1.0,1.0,mlx5_1,gpu-01\n"), "F")
-	if err != nil || len(got) != 2 || got[1].Rail != 1 || got[1].Port != 1 || got[1].LeafPort != "1" {
+	if got := file.Cables; err != nil || len(got) != 2 || got[1].Rail != 1 || got[1].Port != 1 || got[1].LeafPort != "1" {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
 
 func TestAMapWithoutPortNumbersKeepsItsSerials(t *testing.T) {
-	before, err := ParseCSV([]byte("node,device,leaf,leaf port,serial\nn1,mlx5_0,leaf,1,S1\n"), "F")
+	file, err := ParseCSV([]byte("node,device,leaf,leaf port,serial\nn1,mlx5_0,leaf,1,S1\n"), "F")
+	before := file.Cables
 	now := []Cable{{Node: "n1", Device: "mlx5_0", Port: 1, Leaf: "leaf", LeafPort: "1"},
 		{Node: "n1", Device: "mlx5_0", Port: 2, Leaf: "leaf", LeafPort: "2"}}
 	kept, _ := Keep(before, now)

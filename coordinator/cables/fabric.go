@@ -35,7 +35,8 @@ const factorySuffix = "Mellanox Technologies"
 
 // ParseFabric returns the cables between nodes and switches in the output of ibnetdiscover or iblinkinfo, each once.
 func ParseFabric(text string) (out []Cable) {
-	seen := map[Cable]bool{}
+	type ends struct{ node, port, leaf, leafPort string }
+	seen := map[ends]bool{}
 	sameName := map[string]int{}
 	for _, l := range parseLinks(text) {
 		sw, nic := l.local, l.remote
@@ -47,10 +48,11 @@ func ParseFabric(text string) (out []Cable) {
 		}
 		c := Cable{Port: nic.Port, Leaf: sw.leaf, LeafPort: strconv.Itoa(sw.Port)}
 		c.Node, c.Device = splitDescription(nic.Description)
-		if seen[c] || c.Leaf == "" || c.Device == "" || len(out) > MaxCables {
+		key := ends{c.Node, c.portName(), c.Leaf, c.LeafPort}
+		if seen[key] || c.Leaf == "" || c.Device == "" || len(out) > MaxCables {
 			continue
 		}
-		seen[c] = true
+		seen[key] = true
 		sameName[c.Node+" "+c.portName()]++
 		c.Rate, c.could, c.guid = l.rate, l.could, nic.GUID
 		c.unnamed = shortHost(c.Node) == "localhost" || strings.HasSuffix(nic.Description, factorySuffix)

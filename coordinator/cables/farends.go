@@ -42,7 +42,8 @@ func (e *FarEnds) LoadMap(file string) {
 		return
 	}
 	if text, err := textio.ReadFile(file, MaxFileBytes); err == nil {
-		e.mapped, _ = ParseCSV(text, file)
+		stored, _ := ParseCSV(text, file)
+		e.mapped = stored.Cables
 		e.mapSource = info.Name() + " of " + info.ModTime().Format(time.DateOnly)
 	}
 }

@@ -1,21 +1,14 @@
 package cables
 
 import (
-	"encoding/csv"
-	"fmt"
 	"html/template"
 	"io"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
-	"busbw/reports/base/textio"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
-	"busbw/reports/terminal/fmtutil"
 )
 
 // columns are the columns of the map's table and CSV file. --leaves of busbw pairs and accept reads "leaf".
@@ -57,79 +50,6 @@ func WriteTable(w io.Writer, cables []Cable) error {
 	}
 	_, err := io.WriteString(w, terminal.OnScreen(w).Columns(rows, 3)) // node, device and port identify a cable
 	return err
-}
-
-// WriteCSV writes the map as CSV. It escapes cells that a spreadsheet would treat as formulas.
-func WriteCSV(w io.Writer, cables []Cable) error {
-	out := csv.NewWriter(w)
-	out.Write(columns)
-	for _, c := range cables {
-		out.Write(sliceutil.Map(c.Row(), fmtutil.EscapeCSV))
-	}
-	out.Flush()
-	return out.Error()
-}
-
-// trimFraction undoes the conversion of 1 to 1.0 by spreadsheets and data frames.
-func trimFraction(s string) string { return strings.TrimSuffix(s, ".0") }
-
-// IsMap reports whether text has the columns that identify both ends of a cable. ParseCSV also reads other lists of nodes and
-// their leaf switches.
-func IsMap(text []byte) bool {
-	tables, _ := textio.Tables(text) // none after an error
-	for _, t := range tables {
-		names := sliceutil.Map(t.Columns, func(c string) string { return strings.ToLower(strings.TrimSpace(c)) })
-		if sliceutil.All([]string{"node", "device", "leaf", "leaf port"}, func(c string) bool { return slices.Contains(names, c) }) {
-			return true
-		}
-	}
-	return false
-}
-
-// ParseCSV parses a map that WriteCSV wrote. It may have been edited with any program, and its columns may be in
-// any order.
-func ParseCSV(text []byte, name string) ([]Cable, error) {
-	tables, err := textio.Tables(text)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	var out []Cable
-	for _, t := range tables {
-		at := map[string]int{}
-		for i, c := range t.Columns {
-			at[strings.ToLower(strings.TrimSpace(c))] = i
-		}
-		if _, ok := at["node"]; !ok || !t.HasHeader {
-			continue
-		}
-		for _, r := range t.Rows {
-			cell := func(column string) string {
-				if i, ok := at[column]; ok && i < len(r.Cells) {
-					return strings.TrimPrefix(r.Cells[i], "'")
-				}
-				return ""
-			}
-			c := Cable{Node: cell("node"), Device: cell("device"), Port: parsePort(trimFraction(cell("port"))),
-				PCI: cell("pci"), GPU: cell("gpu"), Rail: -1, Leaf: cell("leaf"), LeafPort: trimFraction(cell("leaf port")),
-				Rate: cell("rate"), Kind: cell("cable"), Length: cell("length"), Serial: cell("serial")}
-			if n, err := strconv.Atoi(trimFraction(cell("rail"))); err == nil {
-				c.Rail = n
-			}
-			if c.Node != "" && c.Leaf != "" {
-				if err := textio.CheckName(r.Line, c.Names()...); err != nil {
-					return nil, fmt.Errorf("%s: %w", name, err)
-				}
-				out = append(out, c)
-			}
-			if len(out) > MaxCables {
-				return nil, fmt.Errorf("%s: more than %d cables", name, MaxCables)
-			}
-		}
-	}
-	if out == nil {
-		return nil, fmt.Errorf("%s: no cables found: expected a table with the columns %s", name, strings.Join(columns, ", "))
-	}
-	return out, nil
 }
 
 // page is the template of the map as a self-contained page without scripts.

@@ -28,10 +28,11 @@ type Cable struct {
 
 	Kind, Length, Serial string // of the cable; "" if unknown
 
-	guid    string // identifies the NIC in its node's topology
-	could   string // the higher speed or width that both ends have enabled, according to iblinkinfo
-	lldp    bool   // reported by a switch's LLDP
-	unnamed bool   // the fabric's description identifies no node and NIC
+	added   []addedCell // in the columns that a user has added to the map
+	guid    string      // identifies the NIC in its node's topology
+	could   string      // the higher speed or width that both ends have enabled, according to iblinkinfo
+	lldp    bool        // reported by a switch's LLDP
+	unnamed bool        // the fabric's description identifies no node and NIC
 }
 
 // Limits of a map. A row with all columns has about 130 bytes.
@@ -194,12 +195,15 @@ func byNodeEnd(cables []Cable) map[string]Cable {
 	return index
 }
 
-// Keep returns now, with the values that only before has: those of each NIC, and those of each cable whose two ends are
-// unchanged. hasNews reports whether now says something new about such a cable or NIC, apart from its rate.
+// Keep returns now, with the values that only before has: those of each NIC and of added columns, and those of each cable
+// whose two ends are unchanged. hasNews reports whether now says something new about such a cable or NIC, apart from its rate.
 func Keep(before, now []Cable) (kept []Cable, hasNews bool) {
 	was := byNodeEnd(before)
 	for _, c := range now {
 		old, known := was[c.nodeEnd()]
+		if c.added == nil {
+			c.added = old.added
+		}
 		if known && c.PCI == "" && old.PCI != "" { // without its node's topology, a rail is a guess
 			c.PCI, c.GPU, c.Rail = old.PCI, old.GPU, old.Rail
 		}
