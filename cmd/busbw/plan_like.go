@@ -21,8 +21,9 @@ import (
 
 // readMeasurements reads the results of --like: files, logs and directories. files has the file of each result.
 func readMeasurements(errs io.Writer, names []string) (all []record.Result, files []string, err error) {
-	for _, name := range names {
-		set, err := inputs.Read([]string{name}, inputs.Options{})
+	seen := inputs.FileSet{}
+	for _, name := range inputs.ReadingOrder(names) {
+		set, err := inputs.Read([]string{name}, inputs.Options{Seen: seen})
 		var results []record.Result
 		for i := range set.Files {
 			file := &set.Files[i]
@@ -36,7 +37,7 @@ func readMeasurements(errs io.Writer, names []string) (all []record.Result, file
 		if err != nil && !errors.Is(err, inputs.ErrNoResults) {
 			return nil, nil, err
 		}
-		if len(results) == 0 {
+		if len(results) == 0 && !set.HasRepeats {
 			return nil, nil, fmt.Errorf("%s: no results found: --like needs the results file of a busbw run, or an nccl-tests log", name)
 		}
 		if gap := conclusion.PathGapsOf(results).RDMA; gap != "" {

@@ -2,16 +2,13 @@ package inputs
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
-	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textio"
 )
 
@@ -63,26 +60,6 @@ func listedSource(path string) textio.Source {
 		source.Changed = info.ModTime()
 	}
 	return source
-}
-
-// withoutRepeats drops each link to a file that is also among paths, or that an earlier link leads to.
-func withoutRepeats(paths []string) []string {
-	isLink := func(path string) bool {
-		info, err := os.Lstat(path)
-		return err == nil && info.Mode().Type() == fs.ModeSymlink
-	}
-	if !slices.ContainsFunc(paths, isLink) {
-		return paths
-	}
-	owner := map[string]string{} // by the real path
-	isRepeat := map[string]bool{}
-	for _, path := range slices.Concat(slices.DeleteFunc(slices.Clone(paths), isLink), sliceutil.Filter(paths, isLink)) {
-		if target, err := filepath.EvalSymlinks(absolute(path)); err == nil {
-			owner[target] = cmp.Or(owner[target], path)
-			isRepeat[path] = owner[target] != path
-		}
-	}
-	return sliceutil.Filter(paths, func(path string) bool { return !isRepeat[path] })
 }
 
 // isStream reports whether an input can be read only once.

@@ -3,7 +3,7 @@
 // A directory has two meanings. For [Read], it is a set of results: its results files, or else its logs, or else those of its
 // subdirectories. For [Find], it is a tree whose paths name nodes. All other rules are shared:
 //   - Hidden entries are skipped.
-//   - A link to a file is that file, and counts once.
+//   - A file counts once, whatever arguments and links lead to it.
 //   - A link to a directory is named and not followed, because a copy of a machine can point into the live /sys.
 //   - An input that cannot be opened is an error.
 //   - A warning names what is left out.
@@ -39,6 +39,7 @@ type Options struct {
 	Skip            []fs.FileInfo          // files and subdirectories that no directory stands for
 	NewChecker      func() imports.Checker // for each log
 	OnlyLogs        bool                   // a directory stands for its logs, even if it has results files
+	Seen            FileSet                // the files of earlier calls, which are not read again; it gains those of this call
 	Others          OtherReader
 	Take            func(*File) // gets each file before the next is read, and its records are then dropped
 
@@ -79,13 +80,18 @@ type Set struct {
 	LeftOut  []string // a line for each directory of which something was not read; Warnings has them too
 	TooLarge error    // why the records are missing, if only Options.Store got them
 
+	HasRepeats bool // an argument stands for a file that had been read
+
 	severalJobs error // why the calls are missing
 }
 
 // Read parses files, directories and "-", each file once. After an error, the set still has the files and warnings so far.
 func Read(args []string, o Options) (*Set, error) {
-	r := reader{Options: o, named: absolutePaths(args)}
-	err := r.readAll(args)
+	r := reader{Options: o, named: absolutePaths(args), seen: o.Seen}
+	if r.seen == nil {
+		r.seen = FileSet{}
+	}
+	err := r.readAll(ReadingOrder(args))
 	s := &r.set
 	if s.TooLarge != nil {
 		for i := range s.Files {
@@ -169,6 +175,7 @@ type reader struct {
 	Options
 	set       Set
 	named     map[string]bool // the absolute paths of the arguments
+	seen      FileSet         // the files that earlier arguments stand for
 	warnings  []string
 	calls     workload.Tally    // of all files, which would take too much memory with a tally each
 	callers   nccllog.Processes // of those calls
@@ -180,18 +187,25 @@ type reader struct {
 
 func (r *reader) readAll(args []string) error {
 	for _, arg := range args {
-		read := r.readNamed
+		first, read := len(r.set.Files), r.readNamed
 		if isDir(arg) {
 			read = r.readDirectory
 		}
 		if err := read(arg); err != nil {
 			return err
 		}
+		for i := first; i < len(r.set.Files); i++ {
+			r.seen.Add(r.set.Files[i].Path)
+		}
 	}
 	return r.storeFiles()
 }
 
 func (r *reader) readNamed(path string) error {
+	if !r.seen.Add(path) {
+		r.set.HasRepeats = true
+		return nil
+	}
 	source := namedSource(path, os.Stdin)
 	if r.Others != nil && isStream(path) {
 		stream, err := openStream(path)

@@ -114,7 +114,7 @@ func (s *search) readLevel(top string, names []string) (below []string, err erro
 		}
 		others = append(others, rest...)
 	}
-	for _, path := range withoutRepeats(s.unskipped(results)) {
+	for _, path := range s.unread(s.unskipped(results)) {
 		if err := s.add(s.parse(listedSource(path), new(store.MemoryBudget))); err != nil {
 			return nil, err
 		}
@@ -130,8 +130,21 @@ func (s *search) unskipped(paths []string) []string {
 	})
 }
 
+// unread returns one path for each file that no earlier argument stands for.
+func (s *search) unread(paths []string) []string {
+	paths = withoutRepeats(paths)
+	fresh := slices.DeleteFunc(slices.Clone(paths), s.seen.has)
+	if len(fresh) < len(paths) {
+		s.isFound, s.set.HasRepeats = true, true
+	}
+	return fresh
+}
+
 // addStored adds a directory to the set's if it is that of a sweep or an acceptance.
 func (s *search) addStored(dir store.Directory) (err error) {
+	if len(dir.Results) > 0 && sliceutil.All(dir.Results, s.seen.has) {
+		return nil
+	}
 	o := store.Output{Directory: dir}
 	if dir.Lists(store.SweepManifest) {
 		if o.Manifest, err = textio.ReadFile(filepath.Join(dir.Path, store.SweepManifest), maxManifestBytes); cannotOpen(err) {
@@ -148,9 +161,10 @@ func (s *search) addStored(dir store.Directory) (err error) {
 // readDumps reads the dumps of NCCL Inspector in a directory as one text, and returns its other files.
 func (s *search) readDumps(dir store.Directory) (rest []string, err error) {
 	var files []textio.Source
-	for _, path := range withoutRepeats(dir.Others) {
+	for _, path := range s.unread(dir.Others) {
 		if file := listedSource(path); inspector.IsDump(file) {
 			files = append(files, file)
+			s.seen.Add(path)
 		} else {
 			rest = append(rest, path)
 		}
@@ -177,7 +191,7 @@ func IsDocument(path string) bool {
 // readLogs leaves out the files without results, and then the extracts.
 func (s *search) readLogs(paths []string) error {
 	first := len(s.set.Files)
-	for _, path := range withoutRepeats(s.unskipped(slices.SortedFunc(slices.Values(paths), textfmt.CompareNatural))) {
+	for _, path := range s.unread(s.unskipped(slices.SortedFunc(slices.Values(paths), textfmt.CompareNatural))) {
 		s.tried[path] = true
 		if textio.IsBinary(path) { // parsing a container image would take an hour
 			s.omitted.addFiles("file", "without text", []string{path})
@@ -285,7 +299,10 @@ func (s *search) readOthers(name string) (isRead bool, err error) {
 		}
 	}
 	for _, file := range slices.Concat(t.Files, t.Blanks) {
-		isRead = s.Others.Read(file) || isRead
+		if s.seen.has(file.Path) || s.Others.Read(file) {
+			isRead = true
+			s.seen.Add(file.Path)
+		}
 	}
 	if isRead {
 		s.hasOthers, s.set.LeftOut = true, append(s.set.LeftOut, t.Warnings...)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textio"
 	"busbw/reports/store"
 	"busbw/reports/store/filetree"
@@ -25,14 +26,14 @@ type Tree struct {
 func Find(args []string, stdin io.Reader) (*Tree, error) {
 	t := &Tree{Name: strings.Join(args, ", ")}
 	named := absolutePaths(args)
-	for _, arg := range args {
+	for _, arg := range sliceutil.Filter(args, FileSet{}.Add) {
 		if !isDir(arg) {
 			t.Files = append(t.Files, namedSource(arg, stdin))
 		} else if err := t.addDirectory(arg, named); err != nil {
 			return t, fmt.Errorf("%s: %w", arg, err)
 		}
 	}
-	t.Warnings = asOneWarning(t.Warnings)
+	t.Files, t.Warnings = withoutRepeatedSources(t.Files), asOneWarning(t.Warnings)
 	if len(t.Files) == 0 {
 		return t, fmt.Errorf("%s: the directory has no text file", t.Name)
 	}
