@@ -138,6 +138,9 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	if err := f.valid(); err != nil {
 		return usageError{err}
 	}
+	if f.MinGBps > 0 && f.Request.NamesGPUs && f.Request.Memory == bench.MemoryAuto { // host memory could meet a minimum for GPUs
+		f.Request.Memory = bench.MemoryGPU
+	}
 	f.noteEarlyEnd(errs, fl)
 	f.testFlags, f.NamesScopes = testFlagsOf(fl), fl.Changed("scope")
 	f.unscopedFlags = testFlagsOf(fl, "scope")

@@ -26,6 +26,17 @@ func TestRunWithoutGPUsSaysThatItMeasuredHostMemory(t *testing.T) {
 	}
 }
 
+func TestHostMemoryMeetsNoMinimumForGPUs(t *testing.T) {
+	t.Parallel()
+	hosttest.NeedNoGPU(t)
+	for flags, want := range map[string]int{"-g 2": exitFail, "-g 2 --memory host": exitOK, "--local 1x2": exitOK} {
+		out, errs, status := clitest.Run(t, strings.Fields(quickRun+filepath.Join(t.TempDir(), "r.jsonl")+" --min 1e-12 "+flags)...)
+		if status != want {
+			t.Errorf("%s: exit %d, expected %d\n%s%s", flags, status, want, out, errs)
+		}
+	}
+}
+
 func TestProfileOfGPUsEndsALocalRunWithoutAny(t *testing.T) {
 	t.Parallel()
 	hosttest.NeedNoGPU(t)

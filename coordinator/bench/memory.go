@@ -43,13 +43,14 @@ func (b *Bench) chooseMemory(nodes []launch.OpenReply) (facts []string, err erro
 		}
 	}
 	why = cmp.Or(unusable, why)
+	lacksRequiredGPUs := why != "" && b.req.Memory == MemoryGPU
 	switch {
 	case why != "" && b.req.OnNCCL():
 		return nil, fmt.Errorf("--engine %s: %s", strings.Join(b.req.Engines, ","), why)
-	case why != "" && b.req.Memory == MemoryGPU:
-		return nil, fmt.Errorf("--memory gpu: %s", why)
-	case unusable != "" && b.req.NamesGPUs:
+	case b.req.NamesGPUs && (unusable != "" || lacksRequiredGPUs):
 		return nil, fmt.Errorf("-g asks for GPUs (--memory host measures without them): %s", why)
+	case lacksRequiredGPUs:
+		return nil, fmt.Errorf("--memory gpu: %s", why)
 	case why != "" && hasGPUs:
 		b.memoryGaps = record.Gaps{record.GapGPUs: why}
 		return []string{"buffers in host memory, though some nodes have GPUs; " + why}, nil
