@@ -66,7 +66,7 @@ func (l *launcher) repeat(ctx context.Context, w workload, length time.Duration,
 // or if the failure is not the cluster's.
 func (r *repeater) launchUntilDeadline(ctx context.Context) error {
 	pause := time.Second
-	for time.Now().Before(r.deadline) && ctx.Err() == nil {
+	for isFirst := true; (isFirst || time.Now().Before(r.deadline)) && ctx.Err() == nil; isFirst = false {
 		before := r.rounds
 		err := r.launchOnce(ctx, r.members, r.nodes, r.req, r.runRounds)
 		switch {
@@ -131,7 +131,7 @@ func (r *repeater) findWorkers(ctx context.Context) (err error) {
 	return r.checkPresence(ctx, r.members)
 }
 
-// runRounds runs rounds on one launch until the deadline or an error.
+// runRounds runs rounds on one launch until the deadline or an error. The first is run even if the start-up has taken all the time.
 func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 	if len(r.log.Absences()) > 0 { // all have started, so they are back
 		if err := r.checkPresence(ctx, r.members); err != nil {
@@ -150,7 +150,7 @@ func (r *repeater) runRounds(ctx context.Context, b *bench.Bench) error {
 	if !r.testsPairs() {
 		order = nil
 	}
-	for ctx.Err() == nil && time.Now().Before(r.deadline) {
+	for ctx.Err() == nil && (r.rounds == 0 || time.Now().Before(r.deadline)) {
 		n := r.log.Rounds()
 		if n == 0 {
 			r.progress.start(b.DataNodes(), append(r.header, r.notes...), 0, len(cases))
