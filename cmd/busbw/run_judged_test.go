@@ -22,10 +22,12 @@ limits:
 `
 
 // simulateProfileRun runs with a profile for gpuNodes.
-func simulateProfileRun(flags string) simulation {
+func simulateProfileRun(flags string) simulation { return simulateRunBy(twoGPUProfile, flags) }
+
+func simulateRunBy(profileText, flags string) simulation {
 	return func(t *testing.T, c *simcluster.Cluster, path string) (string, error) {
 		profile := filepath.Join(t.TempDir(), "two.yaml")
-		clitest.WriteFile(t, profile, twoGPUProfile)
+		clitest.WriteFile(t, profile, profileText)
 		f := &runFlags{caseFlags: newCaseFlags()}
 		cmd := f.newCommand()
 		args := strings.Fields("--op all_reduce --sizes 16M -n 5 --output " + path + " --profile " + profile + " " + flags)
@@ -83,6 +85,50 @@ func TestARunSaysWhatItsProfileJudged(t *testing.T) {
 		if statusOf(err) != c.status {
 			t.Errorf("%s: status %d, expected %d: %v", name, statusOf(err), c.status, err)
 		}
+	}
+}
+
+func TestAReportOfRunsEndsAsTheWorstDid(t *testing.T) {
+	t.Parallel()
+	tooHigh := strings.Replace(twoGPUProfile, "at_least: 1,", "at_least: 9000,", 1)
+	runs := []struct {
+		simulation
+		status int
+	}{
+		{simulateRun("--sizes 16M"), exitOK},
+		{simulateProfileRun(""), exitOK},
+		{simulateProfileRun("--engine native"), exitFail},
+		{simulateRunBy(tooHigh, ""), exitFound},
+		{simulateRunBy(tooHigh, "--soak 1s"), exitFound},
+	}
+	var paths []string
+	for i, run := range runs {
+		nodes := gpuNodes()
+		nodes.Nodes, paths = 1, append(paths, filepath.Join(t.TempDir(), "in"))
+		if out, err := run.simulation(t, nodes, paths[i]); statusOf(err) != run.status {
+			t.Fatalf("run %d: %v, expected status %d\n%s", i, err, run.status, out)
+		}
+	}
+	for i := range len(runs) * len(runs) {
+		a, b := i/len(runs), i%len(runs)
+		var out strings.Builder
+		got := statusOf(renderFiles(&out, &out, []string{paths[a], paths[b]}, "table", false))
+		if want := max(runs[a].status, runs[b].status); got != want {
+			t.Errorf("runs %d and %d: status %d, expected %d\n%s", a, b, got, want, &out)
+		}
+	}
+	easier := filepath.Join(t.TempDir(), "two.yaml")
+	clitest.WriteFile(t, easier, twoGPUProfile)
+	if out, errs, status := clitest.Run(t, "report", "--profile", easier, paths[3]); status != exitOK {
+		t.Errorf("--profile does not replace the stored one: status %d\n%s%s", status, out, errs)
+	}
+}
+
+func TestASoakShorterThanItsStartMeasuresOneRound(t *testing.T) {
+	t.Parallel()
+	out, err := simulateRun("--sizes 16M --soak 1ns")(t, gpuNodes(), filepath.Join(t.TempDir(), "in"))
+	if err != nil || !strings.Contains(out, "1 round") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 

@@ -15,7 +15,10 @@ import (
 
 // loadProfile reads --profile and --network. The latter alone says nothing about GPUs.
 func (f *runFlags) loadProfile(errs io.Writer) (err error) {
-	f.loadedProfile, err = f.profile.load(errs)
+	if f.loadedProfile, err = f.profile.load(errs); err != nil {
+		return err
+	}
+	f.StoredProfile, err = f.loadedProfile.ForRun(f.profile.network)
 	f.ForProfile = f.loadedProfile != nil
 	if f.profile.name != "" {
 		f.NamedProfile = f.loadedProfile

@@ -39,6 +39,8 @@ type resultFile struct {
 	wrong     int             // results with wrong data
 	failed    bool            // a write has failed
 	hardware  profile.Found   // for the measurements that are written; zero if it is unknown
+
+	unstored *record.RunProfile // for the next record
 }
 
 // openResults opens the file to resume, or creates output. If both are empty, it creates a file in ./results.
@@ -93,6 +95,10 @@ func (r *resultFile) has(key string) bool { return r.seen[key] }
 
 // write stores all of the records or none.
 func (r *resultFile) write(records ...record.Result) error {
+	if r.unstored != nil && len(records) > 0 {
+		records = slices.Clone(records)
+		records[0].Profile, r.unstored = r.unstored, nil
+	}
 	if err := r.w.WriteAll(r.withNetwork(records)); err != nil {
 		r.failed = true
 		return err

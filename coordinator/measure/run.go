@@ -29,6 +29,7 @@ type RunOptions struct {
 	MinGBps        float64             // stored with the results, for their conclusion
 	ForProfile     bool                // a profile will judge the results, so they record the network
 	NamedProfile   *profile.Profile    // with ForProfile: the one whose GPUs the nodes must have; may be nil
+	StoredProfile  *record.RunProfile  // with ForProfile: stored with the results, for their conclusion
 	Obstacle       Obstacle            // set by Choice.Apply
 	Freedom        *Freedom            // with ForProfile: what the profile may choose; nil: nothing
 	NamesScopes    bool                // the user has named the scopes, so the results record those that are skipped
@@ -65,6 +66,7 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		return out, err
 	}
 	defer closeKeepingError(file, &err)
+	file.unstored = o.StoredProfile
 	if len(file.stored) > 0 {
 		id = file.stored[0].Run // a resumed run keeps its ID
 	}
@@ -112,6 +114,9 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	err = cmp.Or(err, file.storeMissingGPUs(missingGPUs))
 	out.Obstacle = o.Obstacle
 	out.Results, out.Stored, out.Incidents = file.withNetwork(out.Results), file.StoredFile, file.incidents
+	if n := len(out.Results); n > 0 && o.StoredProfile != nil { // for --format json; a resumed run may begin with another
+		out.Results[n-1].Profile = o.StoredProfile
+	}
 	return out, err
 }
 

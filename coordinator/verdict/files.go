@@ -22,11 +22,16 @@ type FileVerdict struct {
 }
 
 // OfFiles returns the verdict on what was loaded from the arguments in files. For busbw's own files, it is that of the commands which
-// wrote them. It gives the records of loaded the line rates of --network. p may be nil.
+// wrote them. It gives the records of loaded the line rates of --network. If p is nil, each run is judged by the
+// profile that it has stored.
 func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v FileVerdict) {
-	setStatedLineRates(p, loaded.Records)
-	loaded.SelectResults()
-	v.Limits, v.Page, v.logged = byProfile(p, loaded.Results), loaded.Attachments, loaded.Ends.Findings()
+	var unrestored error
+	if p == nil {
+		v.Limits, unrestored = byStoredProfiles(loaded)
+	} else {
+		v.Limits = byOneProfile(p, loaded)
+	}
+	v.Page, v.logged = loaded.Attachments, loaded.Ends.Findings()
 	c := &v.Conclusion
 	var accepted conclusion.Conclusion // of the acceptances, whose step holds only if no later rule changes their outcome
 	if all := slices.Concat(v.Page.Accepted, loaded.Beside); len(all) > 0 {
@@ -43,7 +48,7 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	}
 	v.Changes = addHistory(c, loaded.Records)
 	addChecks(c, *loaded)
-	addUnfinished(c, files, loaded, v.Limits)
+	addUnfinished(c, files, loaded, p != nil && !p.Implied)
 	if c.OK() { // a failure in a log decides the exit status
 		v.Unreadable = loaded.Ends.Unreadable()
 		markEnd(c, v.Unreadable)
@@ -55,11 +60,14 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	addExpectation(c, loaded.Results, v.Limits, files)
 	adviseUnjudged(c, loaded.Results, v.Limits, files)
 	advisePlan(c, loaded.Results, files)
-	if cut := loaded.Ends.CutTests(loaded.Results); cut > 0 && v.Limits.isGate() && c.OK() {
+	if cut := loaded.Ends.CutTests(loaded.Results); cut > 0 && v.Limits.isGate && c.OK() {
 		c.MarkIncomplete("the summary is missing from " + textfmt.Count(cut, "test") + ", which may have stopped")
 		c.Propose(conclusion.StepUndecided, conclusion.NextWholeLog)
 	}
 	v.Limits.requireEvidence(c)
+	if unrestored != nil && c.OK() {
+		c.MarkIncomplete(textfmt.SanitizeText(unrestored.Error()) + "; give --profile")
+	}
 	if calls := loaded.Attachments.Calls; len(calls) > 0 && len(loaded.Records) == 0 && c.OK() && c.Nodes == "" {
 		c.Nodes, c.Data = calls.Summary(), ""
 		if _, err := calls.Tests(); err != nil {
@@ -81,11 +89,11 @@ func (v *FileVerdict) AddSweep(t *compare.Tuning) {
 }
 
 // addUnfinished adds the runs, sweeps and acceptances that have not stored all that they planned.
-func addUnfinished(c *conclusion.Conclusion, files []string, loaded *imports.Loaded, limits Limits) {
+func addUnfinished(c *conclusion.Conclusion, files []string, loaded *imports.Loaded, isGate bool) {
 	if loaded.Ends.HasUnfinishedRun(loaded.Results) && c.OK() {
 		c.MarkIncomplete("the text is of a run that did not finish")
 	}
-	if slices.Contains(files, "-") && !limits.isGate() { // it may be a selection, made with jq
+	if slices.Contains(files, "-") && !isGate { // it may be a selection, made with jq
 		c.AddGaps(missingResults(loaded.Results), missingPairTests(loaded.Results))
 	} else {
 		markMissing(c, loaded.Results)

@@ -19,6 +19,7 @@ type Limits struct {
 	Notes    []string // what the limits assume about the hardware
 
 	profile      *profile.Profile
+	isGate       bool             // the user has asked for a pass by the profile
 	obstacle     string           // why a run could not measure what the limits are for; "" if unknown
 	rated        []*record.Result // the results, with the line rates of the ports that the limits assume
 	withoutLimit []*record.Result // those of rated to which no limit applies, or only that for a part of a node
@@ -35,7 +36,7 @@ func byProfile(p *profile.Profile, results []record.Result) Limits {
 		ofRun[results[i].Run] = cmp.Or(ofRun[results[i].Run], results[i].Network)
 	}
 	results = sliceutil.View(results, func(r record.Result) bool { return !conclusion.IsSoakProbe(&r) })
-	l := Limits{Name: p.Name, profile: p}
+	l := Limits{Name: p.Name, profile: p, isGate: !p.Implied}
 	for _, own := range sliceutil.GroupViews(results, func(r *record.Result) record.Network { return ofRun[r.Run] }) {
 		fitted := p.For(profile.FoundInResults(own))
 		usesNetwork := slices.ContainsFunc(own, func(r record.Result) bool { return r.Nodes != 1 })
@@ -89,9 +90,6 @@ func (l Limits) conclude(c *conclusion.Conclusion) {
 	}
 }
 
-// isGate reports whether the user has asked for a pass by a profile.
-func (l Limits) isGate() bool { return l.profile != nil && !l.profile.Implied }
-
 // HasEvidence reports whether a limit or a prediction applies to any result.
 func (l Limits) HasEvidence() bool {
 	return l.JudgedAny() || slices.ContainsFunc(l.Findings, func(f record.Finding) bool { return f.Predicted })
@@ -105,7 +103,7 @@ func (l Limits) requireEvidence(c *conclusion.Conclusion) {
 	case !c.OK():
 	case len(excused) > 0:
 		c.MarkIncomplete("too slow for " + name + conclusion.NodesOf(excused) + ", but " + textfmt.SanitizeText(excused[0].Excuse))
-	case l.isGate() && !l.HasEvidence():
+	case l.isGate && !l.HasEvidence():
 		c.MarkIncomplete(name + " has neither a limit nor a prediction for these results")
 	}
 }

@@ -129,6 +129,7 @@ type Result struct {
 	Network      Network           `json:"network,omitzero"`        // of most nodes; only in an acceptance, or with a profile
 	NICSlots     []NICSlot         `json:"nic_slots,omitempty"`     // beside Network, if the NICs of a node are in unequal slots
 	Minimum      float64           `json:"min_gb_per_s,omitempty"`  // --min of the run
+	Profile      *RunProfile       `json:"profile,omitempty"`       // only in the first record that a run has stored
 	PairLimits   *PairLimits       `json:"pair_limits,omitempty"`   // only in the first record of a pair test
 	Incident     *Incident         `json:"incident,omitempty"`      // present if the record is not a measurement
 	Source       string            `json:"source"`                  // "busbw VERSION"
@@ -153,6 +154,13 @@ type PairPorts struct {
 
 	// Lacking are those of Fewer that have the ranks and the GPU model of most nodes, and so should have their ports too.
 	Lacking []string `json:"lacking,omitempty"`
+}
+
+// RunProfile is the profile that busbw run was given.
+type RunProfile struct {
+	Flag    string `json:"flag,omitempty"`    // --profile; absent if --network has implied auto
+	YAML    string `json:"yaml,omitempty"`    // of a profile other than auto, whose file may change
+	Network string `json:"network,omitempty"` // --network
 }
 
 // PairLimits are the limits that busbw pairs or busbw accept was given.

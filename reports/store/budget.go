@@ -156,6 +156,9 @@ func memorySize(r *record.Result) int {
 	if i := r.Incident; i != nil {
 		n += int(unsafe.Sizeof(*i)) + len(i.Kind) + stringsSize(i.Nodes) + len(i.Verdict) + len(i.Remedy)
 	}
+	if p := r.Profile; p != nil {
+		n += int(unsafe.Sizeof(*p)) + len(p.Flag) + len(p.YAML) + len(p.Network)
+	}
 	if r.PairLimits != nil {
 		n += int(unsafe.Sizeof(*r.PairLimits)) + len(r.PairLimits.Profile) + len(r.PairLimits.ProfileFlag)
 	}
