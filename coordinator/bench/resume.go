@@ -58,9 +58,10 @@ func (r *Request) CheckSameSetup(kept []record.Result, nodes []launch.Node) erro
 
 // CheckSameSettings returns an error if this launch would measure its cases with other settings than the stored results of
 // their engine had, whether the command, a worker or a file sets them. The variables in varied may differ.
+// Failed results do not count, because those of FailedResults lack what the nodes set.
 func (b *Bench) CheckSameSettings(kept []record.Result, cases []Case, varied []string) error {
 	for _, onNCCL := range []bool{false, true} {
-		i := slices.IndexFunc(kept, func(k record.Result) bool { return k.OnNCCL() == onNCCL && !k.IsIncident() })
+		i := slices.IndexFunc(kept, func(k record.Result) bool { return k.OnNCCL() == onNCCL && !k.IsIncident() && k.Error == "" })
 		c := slices.IndexFunc(cases, func(c Case) bool { return c.OnNCCL() == onNCCL })
 		if i < 0 || c < 0 {
 			continue

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -77,6 +78,31 @@ func TestResumesUnderTheSameSettings(t *testing.T) {
 	}
 	if err := checkSameSettings(nccl(nil), nccl(nil, tree), []string{tree.Name}); err != nil {
 		t.Errorf("a variable that a sweep varies: %v", err)
+	}
+}
+
+// The results of a launch that failed as a whole lack what the nodes set.
+func TestResumeIgnoresTheSettingsOfAFailedLaunch(t *testing.T) {
+	nodes := []launch.Node{{Host: "a", Ranks: 2}}
+	req := &Request{Ops: []schedule.Op{schedule.AllReduce}, Algorithms: []string{"auto"}, Scopes: []string{"global"},
+		Sizes: []int64{64}, InPlace: []bool{false}, Dtype: reduce.Float, Engines: []string{record.NCCLEngine}}
+	cases, _, err := req.Cases(nodes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	withTC := func(value string) *Bench {
+		set := record.NodeSettings{{Name: "NCCL_IB_TC", Value: value, From: "/etc/nccl.conf"}}
+		return &Bench{Nodes: nodes, req: req, defaults: nodeDefaults{nccl: set}}
+	}
+	kept := req.FailedResults("run", 0, nodes, "", cases, true, errors.New("it hangs"))
+	if err := withTC("106").CheckSameSettings(kept, cases, nil); err != nil {
+		t.Error(err)
+	}
+	kept = append(kept, withTC("106").NewResult(cases[0]))
+	for value, isSame := range map[string]bool{"106": true, "41": false} {
+		if err := withTC(value).CheckSameSettings(kept, cases, nil); (err == nil) != isSame {
+			t.Errorf("NCCL_IB_TC=%s: %v", value, err)
+		}
 	}
 }
 

@@ -201,7 +201,8 @@ func (s *sweep) prepare(ctx context.Context) error {
 // continuedBy returns the stored results whose settings a variant must have: its own, or else those of the other variants,
 // without the settings that the sweep varies.
 func (s *sweep) continuedBy(variant int, stored []record.Result) (results []record.Result, varied []string) {
-	if variant < len(s.files) && len(record.WithoutIncidents(s.files[variant].results)) > 0 {
+	isMeasured := func(r record.Result) bool { return !r.IsIncident() && r.Error == "" }
+	if variant < len(s.files) && slices.ContainsFunc(s.files[variant].results, isMeasured) {
 		return s.files[variant].results, nil
 	}
 	for _, v := range s.Manifest.Variants {
