@@ -165,8 +165,8 @@ func TestSlowdownsOfMostNodes(t *testing.T) {
 // Under the profile auto, nobody has said that such a node was ordered with more.
 func TestNodeWithHalfOfTheGPUsIsOfAnotherType(t *testing.T) {
 	for gpus, want := range map[int]fit{4: otherType, 5: measurable} {
-		node := board(h100Model, gpus, 0, 0)
-		in := Input{Profile: &profile.Profile{AsFound: true, GPUs: &profile.GPUs{Count: 8}}, HostMemory: true, Topologies: []record.Topology{node}}
+		node, auto := board(h100Model, gpus, 0, 0), &profile.Profile{AsFound: true, GPUs: &profile.GPUs{Count: 8}}
+		in := Input{Profile: auto, HostMemory: true, Topologies: []record.Topology{node}}
 		expectThat(t, fmt.Sprint(gpus, " GPUs"), fmt.Sprint(want), in.fits()[node.Node])
 	}
 }

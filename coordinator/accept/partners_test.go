@@ -49,6 +49,7 @@ func TestHeadlineListsFitPartnersFirst(t *testing.T) {
 		return got
 	}
 	bad := NodeReport{Node: "bad", Findings: []record.Finding{failureAt("bad", findingid.GPUXid)}}
-	expectValues(t, "[] [(good) (bad)] [(old)]", lists(nil), lists(nil, bad, NodeReport{Node: "good"}), lists([]ReplacedPartner{{Node: "old"}}))
+	expectValues(t, "[] [(good) (bad)] [(old)]", lists(nil), lists(nil, bad, NodeReport{Node: "good"}),
+		lists([]ReplacedPartner{{Node: "old"}}))
 	expectValues(t, "; "+AloneText, (&Input{Nodes: []string{"a"}}).partnersClause(new(Report)))
 }
