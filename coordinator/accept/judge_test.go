@@ -312,7 +312,10 @@ func TestNodeThatThePairsDidNotClear(t *testing.T) {
 		has        record.Finding
 	}{
 		{"the stage ran", "a:unknown", ran, record.Finding{Verdict: record.Pass}},
-		{"it does not apply", "", Stage{Name: pairsStage, NA: true}, record.Finding{}},
+		{"it does not apply", "", Stage{Name: pairsStage, NA: true},
+			record.Finding{Verdict: record.Pass, Measured: record.Measured{Unit: "GB/s", Value: 2, Limit: 1}}},
+		{"only its own parts set a limit", "a:unknown@required-test", Stage{Name: pairsStage, NA: true},
+			record.Finding{Verdict: record.Pass, Measured: record.Measured{Unit: "GB/s", Value: 2, Limit: 1, Relative: true}}},
 		{"it was cleared", "", ran, record.Finding{ID: findingid.Pairs, Verdict: record.Pass}},
 		{"it is only the end of a slow path", "a:unknown", ran, record.Finding{ID: findingid.Pairs, Verdict: record.Warn}},
 	} {

@@ -43,6 +43,8 @@ func (in *Input) missingTests(r *Report, faults []*fault) func(*NodeReport) []re
 			}
 		}
 		switch hasPassedPairs := slices.ContainsFunc(n.Findings, isPassedPairTest); {
+		case in.isAlone() && !slices.ContainsFunc(n.Findings, hasMetStatedRate):
+			missing = append(missing, *noReferenceAlone().of(n.Node))
 		case !in.needsPairs(), slices.ContainsFunc(n.Findings, isOpenPairTest):
 		case !hasPassedPairs:
 			missing = append(missing, in.uncleared(n.Node))
@@ -66,6 +68,23 @@ func (in *Input) noReference() Untested {
 		u.Why = fmt.Sprintf("below %g %% of the line rate, which CPUs or a cloud can cause too", 100*pairs.FullShare)
 	}
 	return u
+}
+
+// noReferenceAlone returns what a node lacks that has no pairs, and none of whose rates had a limit.
+func noReferenceAlone() Untested {
+	return Untested{Test: "its speed", Why: "no limit applies to what one node has measured",
+		Remedy: "accept it together with other nodes, or name a profile with limits for its GPUs"}
+}
+
+// hasMetStatedRate reports whether a finding has a rate that meets a limit which does not follow from other measurements.
+func hasMetStatedRate(f record.Finding) bool {
+	m := f.Measured
+	return f.Verdict == record.Pass && m.Unit == "GB/s" && m.Limit > 0 && !m.Relative
+}
+
+// isAlone reports whether the acceptance had no second node for a pair.
+func (in *Input) isAlone() bool {
+	return slices.ContainsFunc(in.Stages, func(s Stage) bool { return s.Name == pairsStage && s.NA })
 }
 
 func (in *Input) needsPairs() bool {

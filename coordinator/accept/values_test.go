@@ -123,7 +123,7 @@ func TestKnownCoverage(t *testing.T) {
 
 func TestAnyIncompleteStagePassesNoNode(t *testing.T) {
 	for want, stages := range map[string][]Stage{
-		"pp pass false": {{Name: pairsStage, NA: true}, {Ran: true}}, "uu unknown true": {{Name: "first"}, {Ran: true}},
+		"pp pass false": {{Name: DeviceStage, NA: true}, {Ran: true}}, "uu unknown true": {{Name: "first"}, {Ran: true}},
 	} {
 		in := passingNodes(3)
 		in.Stages, in.Partners = stages, in.Nodes[2:]
