@@ -23,9 +23,6 @@ const hung = "header but no rows: the first collective never finished, or the jo
 func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	failure := cmp.Or(s.failures.first, blk.err, s.NCCL.FailedCompletion())
 	w.Rank = record.Guess
-	// A run that hangs in its first size leaves the beginning of one row.
-	isUnreadable := len(blk.rows) == 0 && blk.skippedRows > 0 &&
-		(blk.closed() || blk.skippedRows > blk.runs() && failure == "")
 	w.Unfinished = blk.unfinished
 	switch {
 	case blk.busbwFailure() != "": // up to 0.13, busbw printed a summary all the same
@@ -42,7 +39,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 		w.Retry, w.isSilent = record.Retry{Name: nccllog.DebugName, Value: "INFO"}, true
 	case w.Rows > 0:
 		w.State = parser.NoSummary
-	case isUnreadable:
+	case blk.isUnreadable(failure):
 		w.State = parser.Unreadable
 	case run.average != nil:
 		w.State = parser.Summary
@@ -70,6 +67,12 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	if blk.err != "" && w.State == parser.Complete {
 		w.Notes = append(w.Notes, "the test reported: "+blk.err)
 	}
+}
+
+// isUnreadable reports whether a block has rows, of which none could be read. A run that hangs in its first size leaves only the
+// beginning of one row.
+func (blk *block) isUnreadable(failure string) bool {
+	return len(blk.rows) == 0 && blk.skippedRows > 0 && (blk.closed() || blk.skippedRows > blk.runs() && failure == "")
 }
 
 // guessHangInNode proposes to turn off the fastest path between the GPUs that the run may have used. setting returns "" if one is unset.
