@@ -37,7 +37,7 @@ func (p *Profile) Hardware(t record.Topology) (out []record.Finding, fits bool) 
 			if g.fits(x.Name) {
 				match++
 			}
-			names = append(names, x.Name)
+			names = append(names, cmp.Or(x.Name, "unknown")) // a GPU that has fallen off the bus has no name
 		}
 		got, hiddenGPUs := textfmt.CountEach(names), record.CountHidden(t.Hidden, record.GPUs)
 		switch {
