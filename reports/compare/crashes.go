@@ -71,9 +71,11 @@ func (c crashes) exceeds(baseline crashes) bool {
 const maxExtraCrashes = 0.05
 
 // mayExceed is like exceeds, but also holds if too few launches keep a clearly larger share of crashes from being significant.
+// A single extra crash is chance: with 10 launches and one crash in ten, a third of all equal variants have more than the baseline.
 func (c crashes) mayExceed(baseline crashes) bool {
 	extra := c.crashed*baseline.launches - baseline.crashed*c.launches
-	return c.exceeds(baseline) || float64(extra) > maxExtraCrashes*float64(c.launches*baseline.launches)
+	allowed := max(1, maxExtraCrashes*float64(c.launches))
+	return c.exceeds(baseline) || float64(extra) > allowed*float64(baseline.launches)
 }
 
 // judgeCrashes describes a variant's crashes in the first of ops that has any of each kind. The texts follow its name.

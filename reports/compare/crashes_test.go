@@ -32,13 +32,14 @@ func TestMoreCrashesThatAreNotSignificantDoNotPass(t *testing.T) {
 	}{
 		{1, 10, 1, 10, record.Pass},
 		{3, 10, 2, 10, record.Pass},
-		{1, 10, 2, 10, record.Unknown},
+		{1, 10, 2, 10, record.Pass},
+		{1, 10, 3, 10, record.Unknown},
 		{1, 12, 5, 12, record.Unknown},
 		{1, 12, 6, 12, record.Fail},
 		{10, 100, 15, 100, record.Pass},
 		{10, 100, 16, 100, record.Unknown},
 		{10, 100, 1, 10, record.Pass},
-		{1, 100, 1, 10, record.Unknown},
+		{5, 100, 2, 10, record.Unknown},
 	} {
 		sides := []Side{crashingSide("a", c.before, c.ofBefore), crashingSide("b", c.after, c.ofAfter)}
 		g := ApplyGate(mustCompare(t, sides, CompareOptions{Gated: true}), 0.05)
