@@ -26,7 +26,7 @@ type PruneOptions struct {
 // Prune deletes old results files from dir and returns them, with the number of them that dir had. Files without results
 // are kept and not counted. Those that a command is writing are kept. After an error, pruned lists what was deleted before it.
 func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int, err error) {
-	all, err := History(dir)
+	all, err := separateResults(dir)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -54,6 +54,18 @@ func Prune(dir string, o PruneOptions) (pruned []record.HistoryEntry, total int,
 	return pruned, len(all), err
 }
 
+// separateResults is like History, but refuses the directory of a sweep or an acceptance, whose files are one result.
+func separateResults(dir string) ([]record.HistoryEntry, error) {
+	all, err := History(dir)
+	isOfAcceptance := func(e record.HistoryEntry) bool {
+		return IsMainResults(e.File) && slices.Contains(e.Commands, record.AcceptVerb)
+	}
+	if IsSweep(dir) || slices.ContainsFunc(all, isOfAcceptance) {
+		return nil, fmt.Errorf("%s holds a sweep or an acceptance, which needs all of its files: keep or delete the whole directory", dir)
+	}
+	return all, err
+}
+
 // Remove deletes a results file. It refuses that of another program, and one that a command is writing.
 func Remove(name string) error { return atomicfile.Remove(name, resultsKind()) }
 
@@ -63,7 +75,7 @@ func lacksResults(e record.HistoryEntry) bool { return e.Problem != "" || len(e.
 // ArchiveAll compresses the readable plain results files in dir, except those that a command is writing. It returns the
 // names of the archives and the bytes saved, also after an error.
 func ArchiveAll(dir string) (archives []string, saved int64, err error) {
-	all, err := History(dir)
+	all, err := separateResults(dir)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -1,6 +1,8 @@
 package store
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -55,4 +57,26 @@ func writeIndexWithoutEnds(t *testing.T, dir string) {
 		all[i].Ended = time.Time{}
 	}
 	writeIndex(dir, all)
+}
+
+// Their results belong to their verdict. An acceptance that was killed has no report.
+func TestPruneAndArchiveRefuseSweepsAndAcceptances(t *testing.T) {
+	sweep, acceptance, other := t.TempDir(), t.TempDir(), t.TempDir()
+	if err := os.WriteFile(filepath.Join(sweep, SweepManifest), []byte("{}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	accepted := numbered(0)
+	accepted.Verb = record.AcceptVerb
+	keep(t, acceptance, AcceptanceResults, accepted)
+	keep(t, other, AcceptanceResults, numbered(0))
+	for dir, want := range map[string]int{sweep: 1, acceptance: 2, other: 0} {
+		keep(t, dir, "launch.jsonl", aged(day)...)
+		archives, _, archiveErr := ArchiveAll(dir)
+		_, _, pruneErr := Prune(dir, PruneOptions{})
+		left, _ := resultFiles(dir)
+		isRefused := dir != other
+		if len(left) != want || (pruneErr != nil) != isRefused || (archiveErr != nil) != isRefused || (archives == nil) != isRefused {
+			t.Errorf("%q is left, expected %d files; prune: %v; archive: %q, %v", left, want, pruneErr, archives, archiveErr)
+		}
+	}
 }
