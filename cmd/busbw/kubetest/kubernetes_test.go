@@ -300,10 +300,11 @@ accept: {profile: /profile/nodes.yaml, args: [--ranks=1, --bytes=64K, --time=1ms
 	}
 }
 
-// testRepair also shows that workers run on a tainted node.
+// testRepair also shows that workers run on a tainted node, and that a node that is not ready counts as missing.
 func (c cluster) testRepair() {
 	c.check(os.RemoveAll(c.path(brokenPort)))
 	c.must("kubectl label node 10.0.127.32 busbw/accept-")
+	c.must("kubectl taint node 10.0.127.32 node.kubernetes.io/not-ready:NoSchedule node.kubernetes.io/unreachable:NoSchedule")
 	workers, job := c.upgrade("--set image=example/busbw:3,accept.wait=4s")
 	c.startWorkers(slices.DeleteFunc(workers, func(p pod) bool { return p.Spec.NodeName == "10.0.127.32" }))
 	logs, failed := c.runJob(job, nil)

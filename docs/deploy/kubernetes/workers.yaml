@@ -23,6 +23,9 @@ spec:
       tolerations:
         - {key: nvidia.com/gpu, operator: Exists}
         - {key: busbw/accept, operator: Exists} # nodes that failed are measured again
+        # Without these, a node that is down would not be counted, and the acceptance would pass without it.
+        - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoSchedule}
+        - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoSchedule}
       # GB200 and GB300 need the IMEX channel of a ComputeDomain. Add it here, and resources: {claims: [{name: imex}]} to the container:
       # resourceClaims: [{name: imex, resourceClaimTemplateName: busbw-imex}]
       containers:

@@ -31,7 +31,9 @@ spec:
       runtimeClassName: {{ quote . }}
       {{- end }}
       nodeSelector: {{ include "busbw.nodeSelector" . }}
-      tolerations: {{ toJson .Values.tolerations }}
+      {{- $notReady := dict "key" "node.kubernetes.io/not-ready" "operator" "Exists" "effect" "NoSchedule" }}
+      {{- $unreachable := dict "key" "node.kubernetes.io/unreachable" "operator" "Exists" "effect" "NoSchedule" }}
+      tolerations: {{ concat (.Values.tolerations | default list) (list $notReady $unreachable) | toJson }}
       {{- with .Values.resourceClaims }}
       resourceClaims: {{ toJson . }}
       {{- end }}
