@@ -241,6 +241,10 @@ func reorderedVM() *Platform {
 	p := azureH100
 	p.Name, p.Title = "vm-reordered", "H100 in a virtual machine, PCI tree flat, topology file not in address order"
 	p.Files = map[string]string{"etc/nccl.conf": "NCCL_TOPO_FILE=/etc/vendor/topo.xml", "etc/vendor/topo.xml": flatTopology(reorderedNICs...)}
+	p.Slots = slices.Clone(p.Slots)
+	for gpu, nic := range reorderedNICs { // the file is true, and the timing model needs to know
+		p.Slots[gpu].NICs = azureH100.Slots[nic].NICs
+	}
 	return &p
 }
 
