@@ -44,6 +44,7 @@ type checkFlags struct {
 	watch   time.Duration
 	rate    float64
 	all     bool
+	allFlag string // that sets all, in the command that the user has entered
 
 	profile       profileFlags
 	loadedProfile *profile.Profile  // nil without --profile
@@ -52,7 +53,7 @@ type checkFlags struct {
 }
 
 func checkCommand() *cobra.Command {
-	f := &checkFlags{}
+	f := &checkFlags{allFlag: "--all"}
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Check one node or a whole cluster before measuring",

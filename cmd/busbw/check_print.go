@@ -48,7 +48,7 @@ func (f *checkFlags) writeTable(out io.Writer, found []record.Finding) error {
 	case !f.cluster.isLocal():
 		next = withVariables("busbw accept " + f.cluster.targetFlags() + f.profile.words())
 	case len(shown) < len(found):
-		next = "--all lists the other findings"
+		next = f.allFlag + " lists the other findings"
 	}
 	end := f.conclude(found, next)
 	end.Status = describeStatuses(f.statuses(found))

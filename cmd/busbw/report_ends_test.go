@@ -98,3 +98,16 @@ func TestMissingRDMAIsTheCauseOnlyBetweenNodes(t *testing.T) {
 		}
 	}
 }
+
+// check and report show all findings with different flags.
+func TestAdvisedFlagListsTheOtherFindings(t *testing.T) {
+	d := newWorkDir(t)
+	d.write("limits.txt", "ulimit -l: unlimited\n")
+	for command, flag := range map[string]string{"check --from limits.txt": "--all", "report limits.txt": "--format detail"} {
+		short, long := d.expect(exitOK, command), d.expect(exitOK, command+" "+flag)
+		listsMore := !strings.Contains(short, "memlock") && strings.Contains(long, "memlock")
+		if !strings.Contains(short, " "+flag+" lists the other findings") || !listsMore {
+			t.Errorf("%s:\n%s\nwith %s:\n%s", command, short, flag, long)
+		}
+	}
+}

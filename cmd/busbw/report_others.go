@@ -34,7 +34,7 @@ type otherFile struct {
 
 func (f *reportFlags) newOtherInputs(args []string) *otherInputs {
 	o := &otherInputs{name: strings.Join(args, ", "), pairs: &f.pairs}
-	o.check = checkFlags{from: args, format: f.format, profile: f.profile}
+	o.check = checkFlags{from: args, format: f.format, profile: f.profile, allFlag: "--format " + fmtutil.DetailFormat}
 	o.check.setProfile(f.loadedProfile)
 	o.pairs.format, o.pairs.Profile = f.format, f.loadedProfile
 	if f.format == fmtutil.DetailFormat {

@@ -30,7 +30,7 @@ func flagError(c *cobra.Command, err error) error {
 			"int":      "expected a whole number",
 			"intSlice": "expected comma-separated whole numbers",
 			"float64":  "expected a number",
-			"duration": "expected a duration with its unit, for example 500ms, 3s or 2m",
+			"duration": "expected a duration with its unit, for example 500ms, 3s, 2m or 720h",
 			"bool":     "expected true or false",
 		}[value.GetFlag().Value.Type()]
 		if want == "" {
