@@ -33,9 +33,9 @@ func resultsCommand() *cobra.Command {
 acceptance/, or in --dir. Results files come first, newest first, with their
 command, ranks, nodes, best busbw and wrong data. Sweeps and acceptances follow.
 
-"3 of 12" results means that the run was interrupted; run --resume FILE
-continues it. "running" means that a command is writing the file, and
-"unfinished" that it was killed.
+"3 of 12" results means that the run was interrupted; to continue it, repeat its
+command with --resume FILE. "running" means that a command is writing the file,
+and "unfinished" that it was killed.
 
 .busbw-index.json in the directory is only a cache and may be deleted at any
 time. prune and archive do not touch sweeps, acceptances, running files and the

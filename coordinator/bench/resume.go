@@ -130,14 +130,14 @@ func (r *Request) AdoptStored(kept []record.Result) {
 	}
 }
 
-// CheckSameCases returns an error if cases are not those of the interrupted run that stored the results. A complete
-// run may be extended by any cases.
+// CheckSameCases returns an error if cases are not those of the run that stored the results. With other cases,
+// the file would no longer tell whether it is complete.
 func (r *Request) CheckSameCases(kept []record.Result, nodes []launch.Node, cases []Case) error {
-	if len(kept) == 0 || kept[0].Planned <= len(kept) {
+	if len(kept) == 0 || kept[0].Planned == 0 {
 		return nil
 	}
 	if had := kept[0].Planned; had != r.Planned {
-		return fmt.Errorf("that run planned %d results, but this command plans %d", had, r.Planned)
+		return fmt.Errorf("that run planned %s, but this command plans %d", textfmt.Count(had, "result"), r.Planned)
 	}
 	key := func(k record.Result) string {
 		k.Launch, k.Memory = 0, "" // all launches have the same cases, and the memory type is chosen later

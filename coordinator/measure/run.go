@@ -189,12 +189,12 @@ func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *result
 	if err := o.checkSameSetup(file.stored, nodes); err != nil {
 		return nil, resumeError(file.Path, err)
 	}
-	skipped, begun := o.fitScopes(nodes), unfinished(file.stored)
+	skipped := o.fitScopes(nodes)
 	loads := o.divide(o.Request, nodes)
 	if len(loads) < len(o.Counts) {
 		l.printNotes([]string{"skipping 1 node: its groups would have a single rank, which has no bandwidth"})
 	}
-	if err := l.fitSizes(ctx, nodes, begun, loads); err != nil {
+	if err := l.fitSizes(ctx, nodes, file.stored, loads); err != nil {
 		return nil, err
 	}
 	l.fitDtypes(ctx, nodes, sliceutil.Map(loads, func(w workload) *bench.Request { return w.req })...)
@@ -214,7 +214,7 @@ func (o RunOptions) planWorkloads(ctx context.Context, l *launcher, file *result
 		}
 		w.stored = o.storedOn(file.stored, len(w.nodes))
 		w.req.Planned, w.storedNCCL = planned, storedNCCL(w.stored, w.req)
-		if err := w.req.CheckSameCases(o.storedOn(begun, len(w.nodes)), w.nodes, w.cases); err != nil {
+		if err := w.req.CheckSameCases(w.stored, w.nodes, w.cases); err != nil {
 			return nil, resumeError(file.Path, err)
 		}
 	}
@@ -241,14 +241,6 @@ func (o RunOptions) expand(loads []workload) (planned int, err error) {
 func (l *launcher) restoreCalibration(stored []record.Result) {
 	l.known, l.knownFor = bench.Calibration{}, l.members
 	l.known.Restore(stored)
-}
-
-// unfinished returns the stored results if their run has planned more, and otherwise nil.
-func unfinished(stored []record.Result) []record.Result {
-	if len(stored) > 0 && stored[0].Planned > len(stored) {
-		return stored
-	}
-	return nil
 }
 
 // fitScopes leaves out the default scopes that nodes with unequal numbers of ranks do not have. It returns the scopes that the user

@@ -94,14 +94,15 @@ func TestSeriesResumesAfterAnyFailure(t *testing.T) {
 }
 
 func TestResumedSeriesKeepsItsOrderOfRanks(t *testing.T) {
-	simulate(t, "a further count", func(t *testing.T) {
-		first, o := newSeries(t, 1, 1, 2), newSeries(t, 1, 1, 2, 4)
-		if _, err := Run(t.Context(), reversedSetup(t, newCluster(t, 2, 2)), first); err != nil {
-			t.Fatal(err)
+	simulate(t, "the last count", func(t *testing.T) {
+		first, o, sim := newSeries(t, 1, 1, 2, 4), newSeries(t, 1, 1, 2, 4), newCluster(t, 4, 2)
+		sim.Fail = failNth(simcluster.KindStart, 3, crash(0))
+		if out, err := Run(t.Context(), reversedSetup(t, sim), first); err == nil || len(out.Results) != 2 {
+			t.Fatalf("error %v, results %s", err, countsOf(out.Results))
 		}
 		o.Output, o.Resume = "", first.Output
 		out, err := Run(t.Context(), setupOn(newCluster(t, 4, 2), t.Output()), o)
-		if got := countsOf(out.Results); err != nil || got != "intra:1 global:10 global:1023" {
+		if got := countsOf(out.Results); err != nil || got != "intra:3 global:32 global:3201" {
 			t.Errorf("error %v, results %s", err, got)
 		}
 	})

@@ -15,13 +15,13 @@ import (
 const fitsEveryGPU = 16 << 20
 
 // fitSizes lowers the largest size of all workloads to what the GPUs' total memory holds, as nccl-tests does. The cases depend on
-// that, so a short launch asks the nodes first. begun are the results of a plan that must be continued.
-func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, begun []record.Result, loads []workload) error {
+// that, so a short launch asks the nodes first. stored are the results of the run that is resumed, if any.
+func (l *launcher) fitSizes(ctx context.Context, nodes []launch.Node, stored []record.Result, loads []workload) error {
 	first := loads[0].req
 	if first.Workload != nil {
 		return l.fitWorkload(ctx, nodes, loads)
 	}
-	keepsSizes := len(begun) > 0 && begun[0].LoweredFrom == 0
+	keepsSizes := len(stored) > 0 && stored[0].LoweredFrom == 0
 	if !first.MayLowerSizes || first.Memory == record.MemoryHost || keepsSizes || slices.Max(first.Sizes) <= fitsEveryGPU {
 		return nil
 	}

@@ -1,6 +1,8 @@
 package nodetest
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -154,9 +156,14 @@ func TestDualPortResume(t *testing.T) {
 	dir := t.TempDir()
 	faulty := New(dualPort(hgxH100), 2)
 	faulty.Put(faulty.Port("mlx5_3")+"/state", "1: DOWN")
-	measure(t, dir, shortRun, start(t, New(dualPort(hgxH100), 1), faulty))
+	twoSizes, file := strings.Replace(shortRun, "100004", "100004,200008", 1), filepath.Join(dir, "out.jsonl")
+	measure(t, dir, twoSizes, start(t, New(dualPort(hgxH100), 1), faulty))
+	text, err := os.ReadFile(file)
+	if err := cmp.Or(err, os.Truncate(file, int64(bytes.IndexByte(text, '\n')+1))); err != nil { // as if it was interrupted
+		t.Fatal(err)
+	}
 	repaired := start(t, New(dualPort(hgxH100), 1), New(dualPort(hgxH100), 2))
-	results, _ := measure(t, dir, strings.Replace(shortRun, "100004", "100004,200008", 1)+" --resume out.jsonl", repaired)
+	results, _ := measure(t, dir, twoSizes+" --resume out.jsonl", repaired)
 	if len(results) != 2 || portsOf(results[1]) != "mlx5_0 mlx5_2 mlx5_0 mlx5_2" {
 		t.Errorf("%d results, the last on %s", len(results), portsOf(results[len(results)-1]))
 	}

@@ -102,11 +102,12 @@ func TestAChangedFileIsAnotherSetting(t *testing.T) {
 		}
 		return out.String()
 	}
-	expect(0, "Tree", "run --output tree.jsonl"+flags)
+	expect(0, "Tree", "run --launches 2 --output tree.jsonl"+flags)
 	expect(0, "Ring", "run --output ring.jsonl"+flags)
 	if out := expect(0, "", "compare tree.jsonl ring.jsonl"); !strings.Contains(out, "NCCL_ALGO: Tree → Ring") {
 		t.Error(out)
 	}
+	keepFirstLine(t, filepath.Join(home, "tree.jsonl"))
 	expect(exitUsage, "Ring", "run --launches 2 --resume tree.jsonl"+flags)
 	expect(exitUsage, "Ring", "run --soak 1s --resume tree.jsonl"+flags)
 	expect(0, "Tree", "run --launches 2 --resume tree.jsonl"+flags)

@@ -39,7 +39,8 @@ func TestResumeNeedsItsSecretsAndItsNCCL(t *testing.T) {
 	}
 	const flags = " --local 1x2 --engine nccl --op all_reduce --scope intra -n 1 -w 1 --sizes 1K"
 	const variantFile = "/s/01-ALGO=Ring.jsonl.zst"
-	run("run --output r.jsonl"+flags, exitOK, "", first, secrets...)
+	run("run --output r.jsonl"+flags+",2K", exitOK, "", first, secrets...)
+	keepFirstLine(t, dir+"/r.jsonl")
 	run("sweep --output s --env NCCL_ALGO=Ring --launches 2 --aa 0"+flags, exitOK, "", first, secrets...)
 	run("sweep --resume s", exitOK, "", other) // it is complete
 	if err := os.Remove(dir + variantFile); err != nil {

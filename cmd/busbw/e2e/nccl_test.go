@@ -383,11 +383,12 @@ func TestNCCLResumes(t *testing.T) {
 		return
 	}
 	args := []string{"run", "--local", "1x2", "--engine", "nccl", "--op", "all_reduce", "--scope", "intra", "-n", "3", "-w", "1"}
-	cmd, out, errs := clitest.Command(t, append(args, "--sizes", "4K", "--output", "r.jsonl")...)
+	cmd, out, errs := clitest.Command(t, append(args, "--sizes", "4K,8K", "--output", "r.jsonl")...)
 	if err := cmd.Run(); clitest.ExitCode(err) != exitOK {
 		t.Fatalf("exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
 	}
 	for proto, want := range map[string]int{"": exitOK, "NCCL_PROTO=LL": exitUsage} {
+		keepFirstLine(t, filepath.Join(cmd.Dir, "r.jsonl"))
 		again, out, errs := clitest.Command(t, append(args, "--sizes", "4K,8K", "--resume", "r.jsonl")...)
 		again.Dir, again.Env = cmd.Dir, append(again.Env, proto)
 		if err := again.Run(); clitest.ExitCode(err) != want || (want == exitUsage) != strings.Contains(errs.String(), `NCCL_PROTO="", and now it is "LL"`) {

@@ -54,10 +54,11 @@ func TestRunAndReport(t *testing.T) {
 
 func TestResume(t *testing.T) {
 	t.Parallel()
-	cmd, out, errs := clitest.Command(t, "run", "--local", "1x2", "--op", "broadcast", "--sizes", "8", "-n", "10", "--output", "r.jsonl")
+	cmd, out, errs := clitest.Command(t, "run", "--local", "1x2", "--op", "broadcast", "--sizes", "8,64", "-n", "10", "--output", "r.jsonl")
 	if err := cmd.Run(); clitest.ExitCode(err) != exitOK {
 		t.Fatalf("exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
 	}
+	keepFirstLine(t, filepath.Join(cmd.Dir, "r.jsonl"))
 	again, out, errs := clitest.Command(t, "run", "--local", "1x2", "--op", "broadcast", "--sizes", "8,64", "-n", "10", "--resume", "r.jsonl")
 	again.Dir = cmd.Dir
 	if err := again.Run(); clitest.ExitCode(err) != exitOK {
@@ -69,7 +70,19 @@ func TestResume(t *testing.T) {
 	}
 }
 
-// A run cannot be resumed on another cluster or with other settings.
+// keepFirstLine leaves a results file as an early interruption would.
+func keepFirstLine(t *testing.T, name string) {
+	t.Helper()
+	whole, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(name, whole[:bytes.IndexByte(whole, '\n')+1], 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A run cannot be resumed on another cluster, with other settings, or with other cases, even if it is complete.
 func TestResumeRefusesAnotherRun(t *testing.T) {
 	t.Parallel()
 	cmd, out, errs := clitest.Command(t, "run", "--local", "1x2", "--op", "broadcast", "--scope", "intra", "--sizes", "8", "-n", "10", "--output", "r.jsonl")
@@ -80,12 +93,15 @@ func TestResumeRefusesAnotherRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []struct{ local, env, want string }{
-		{"2x2", "", "local0, local1"},
-		{"1x3", "", "3"},
-		{"1x2", "NCCL_BUFFSIZE=1048576", "NCCL_BUFFSIZE"},
+	for _, c := range []struct{ local, sizes, env, want string }{
+		{"2x2", "8", "", "local0, local1"},
+		{"1x3", "8", "", "3"},
+		{"1x2", "8", "NCCL_BUFFSIZE=1048576", "NCCL_BUFFSIZE"},
+		{"1x2", "64", "", "which this command does not measure"},
+		{"1x2", "8,64", "", "planned 1 result, but this command plans 2"},
 	} {
-		again, _, errs := clitest.Command(t, "run", "--local", c.local, "--op", "broadcast", "--scope", "intra", "--sizes", "64", "-n", "10", "--resume", "r.jsonl")
+		again, _, errs := clitest.Command(t, "run", "--local", c.local, "--op", "broadcast", "--scope", "intra",
+			"--sizes", c.sizes, "-n", "10", "--resume", "r.jsonl")
 		again.Dir, again.Env = cmd.Dir, append(again.Env, c.env)
 		if err := again.Run(); clitest.ExitCode(err) != exitUsage || !strings.Contains(errs.String(), c.want) {
 			t.Errorf("%s %s: exit %d\n%s", c.local, c.env, clitest.ExitCode(err), errs)
@@ -107,14 +123,7 @@ func TestResumeWantsTheSameFlags(t *testing.T) {
 	if err := cmd.Run(); clitest.ExitCode(err) != exitOK {
 		t.Fatalf("exit %d\n%s\n%s", clitest.ExitCode(err), out, errs)
 	}
-	name := filepath.Join(cmd.Dir, "r.jsonl")
-	whole, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(name, whole[:bytes.IndexByte(whole, '\n')+1], 0o600); err != nil {
-		t.Fatal(err)
-	}
+	keepFirstLine(t, filepath.Join(cmd.Dir, "r.jsonl"))
 	for _, c := range []struct {
 		flags string
 		code  int
