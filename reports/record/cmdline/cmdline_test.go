@@ -20,7 +20,7 @@ func plainCommands() []string {
 func secretCommands() []string {
 	return []string{
 		"sshpass -p planted ssh", "env SSHPASS=planted sshpass -e ssh", "SSHPASS=planted/ssh -q", "'wrap planted /bin/ssh'",
-		"tsh ssh --token planted",
+		"tsh ssh --token planted", "sshpass\t-p\tplanted\t/bin/ssh",
 		"ssh -o 'ProxyCommand=connect planted'", "ssh -qo'proxycommand planted'", "ssh -v -o ' \"ProxyCommand\"\tplanted'",
 		"ssh -o LocalCommand=planted", "ssh -o RemoteCommand=planted", "ssh -o KnownHostsCommand=planted", "ssh -oSetEnv=A=planted",
 		"ssh -o Password=planted", "ssh -p planted", "ssh -J me:planted@a", "ssh -o ProxyJump=a,ssh://me:planted@b", "ssh --token=planted",

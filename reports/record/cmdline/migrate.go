@@ -7,6 +7,7 @@ import (
 
 	"busbw/reports/base/lazyregexp"
 	"busbw/reports/base/textfmt"
+	"busbw/reports/record"
 )
 
 var (
@@ -38,7 +39,10 @@ func RedactStored(report []byte) []byte {
 // redactText applies Value to the commands in a text.
 func redactText(text string) string {
 	for _, m := range quotedSSHCommand.FindAllStringSubmatch(text, -1) {
-		value := textfmt.ShellUnquote(m[1]) // $'…' keeps its $, and so is no plain ssh
+		value := textfmt.ShellUnquote(m[1])
+		if strings.HasPrefix(m[1], "$") { // the escapes of $'…' can hide the tabs between words
+			value = record.Redacted
+		}
 		text = strings.Replace(text, m[0], Flag(SSHCommandFlag, value), 1)
 	}
 	return text
