@@ -46,6 +46,8 @@ func TestMain(m *testing.M) {
 		}
 	}
 	hosttest.Isolate(m, hosttest.Machine)
+	_, stop := signal.NotifyContext(context.Background(), os.Interrupt) // starts a goroutine that never ends, as go test -fuzz does
+	stop()
 	before := runtime.NumGoroutine()
 	code := m.Run()
 	// memberlist's last probes end within seconds.

@@ -16,6 +16,7 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/base/lazyregexp"
 	"busbw/reports/base/textfmt"
+	"busbw/reports/record"
 	"busbw/worker/nccl/tuner"
 )
 
@@ -95,7 +96,7 @@ func (t TrustedDirs) restrict(job, own map[string]string) error {
 		resolved, err := t.resolve(name, value)
 		if err != nil {
 			return fmt.Errorf("%s=%s is refused: %w; this worker has --trusted-dirs %s (BUSBW_TRUSTED_DIRS, trusted-dirs in worker.yaml)",
-				textfmt.Clean(name, 64), textfmt.Clean(value, 300), err, t)
+				textfmt.Clean(name, 64), textfmt.Clean(record.RedactValue(name, value), 300), err, t)
 		}
 		job[name] = resolved
 	}

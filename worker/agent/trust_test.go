@@ -107,6 +107,16 @@ func TestUntrustedValues(t *testing.T) {
 	}
 }
 
+func TestARefusalShowsNoSecret(t *testing.T) {
+	_, dirs := trustedTree(t)
+	for name, value := range map[string]string{"FI_PROXY": "http://me:planted@proxy", "NCCL_AUTH_TOKEN": "planted/base64="} {
+		err := dirs.restrict(map[string]string{name: value}, nil)
+		if err == nil || !strings.Contains(err.Error(), name) || strings.Contains(err.Error(), "planted") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestParseTrustedDirs(t *testing.T) {
 	for list, valid := range map[string]bool{"none": true, "/a,/b": true, "a": false, "/a,": false, "/a:/b": false} {
 		dirs, err := ParseTrustedDirs(list)

@@ -129,7 +129,7 @@ func TestSelftestOfTwoNodes(t *testing.T) {
 	}
 	dir := t.TempDir()
 	env := []string{"NCCL_API_KEY=" + inJob, "HF_TOKEN=" + inJob, "NCCL_HARMLESS=" + string(key), "NCCL_OTHER=" + inJob,
-		"FI_PROXY=http://me:in-a-url@proxy"}
+		"FI_PROXY=me:in-a-url@proxy"} // a worker refuses a value with a slash
 	code, out, errs := outsideWith(t, dir, env, append([]string{"selftest", "--nodes", "2", "-e", "4K"}, join...)...)
 	t.Log("\n" + out)
 	if code != 0 || statuses(out) != "ppppppppp" || strings.Count(out, "on 2 nodes and between hgx-h100-0") != 5 {
