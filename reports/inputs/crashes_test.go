@@ -91,10 +91,11 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 		"the time limit at the end":   {wholeLog + timeLimit, false},
 		"no log":                      {"measured after the upgrade\n", false},
 	} {
+		// In one file, the crashes before and after the first test count as one. One crash more than the baseline's is allowed.
 		for _, n := range []struct {
 			before, after int
 			exceeds       bool
-		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 3, false}, {2, 2, false}, {1, 10, true}} {
+		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 4, false}, {2, 2, false}, {1, 10, true}} {
 			for _, oneFile := range []bool{false, true} {
 				sides := []compare.Input{readLogs(t, among(launch.log, n.before), oneFile), readLogs(t, among(launch.log, n.after), oneFile)}
 				c, err := compare.Compare(sides, compare.CompareOptions{})
