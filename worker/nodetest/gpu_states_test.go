@@ -59,7 +59,7 @@ func TestGPUsThatAreTooOldRunNCCL(t *testing.T) {
 	expectAll(t, out, "use --engine nccl")
 	expectAll(t, out[strings.LastIndex(out, "busbw accept"):], " --engine nccl") // the re-test
 	u.enter(oneCase+"-g 2 --engine nccl", 0)
-	u.enter(shortened("busbw accept --engine nccl"), 0)
+	u.enter(shortened(u.acceptAlone()+" --engine nccl"), 0)
 	newUser(t, smallMachine("workstation", 1, "FAKECUDA_CC=60", "FAKENCCL_WRONG=all_reduce")).enter(oneCase+"--engine nccl", 3)
 }
 
@@ -101,7 +101,8 @@ func TestGPUsOfOtherJobs(t *testing.T) {
 	for busy, status := range []int{3, 0} {
 		m := smallMachine("workstation", 1, "FAKECUDA_DEVICES=1")
 		m.NVML = append(m.NVML, fmt.Sprint(busy, ".pid=4242"))
-		newUser(t, m).enter(shortened("CUDA_VISIBLE_DEVICES=0 busbw accept"), status)
+		u := newUser(t, m)
+		u.enter(shortened("CUDA_VISIBLE_DEVICES=0 "+u.acceptAlone()), status)
 	}
 	if out := newUser(t, smallMachine("container", 1)).enter(shortened("busbw selftest"), 0); strings.Contains(out, "PCI bus") {
 		t.Error("the selftest misses the GPUs of other containers")

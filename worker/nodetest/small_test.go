@@ -3,6 +3,7 @@ package nodetest
 import (
 	"bytes"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -82,6 +83,19 @@ func (u user) follow(line string) {
 	}
 }
 
+// acceptAlone returns the acceptance of a single node. That passes only against a limit, so it has one that any rate meets.
+func (u user) acceptAlone() string {
+	u.Helper()
+	const profile = `name: alone
+limits:
+  - {test: host to device, at_least: 0.00001, unit: GB/s, source: this test}
+`
+	if err := os.WriteFile(filepath.Join(u.dir, "alone.yaml"), []byte(profile), 0o600); err != nil {
+		u.Fatal(err)
+	}
+	return "busbw accept --profile ./alone.yaml"
+}
+
 // shortened adds flags that only save time, unless -defaults is given. The command's own flags override them.
 func shortened(line string) string {
 	if *defaults {
@@ -116,6 +130,7 @@ func firstCommands(acceptances ...string) map[string][]string {
 }
 
 // On a healthy machine, every command works with default flags, and so does every next command that it prints.
+// Only the acceptance needs a limit, and asks for it.
 func TestSmallMachinesWorkByDefault(t *testing.T) {
 	for _, p := range SmallPlatforms() {
 		t.Run(p.Name, func(t *testing.T) {
@@ -126,6 +141,10 @@ func TestSmallMachinesWorkByDefault(t *testing.T) {
 			for memory, lines := range firstCommands("busbw accept") {
 				u := newUser(t, smallMachine(p.Name, 1, memory))
 				for _, line := range lines {
+					if line == "busbw accept" {
+						expectAll(t, u.enter(shortened(line), 3), "no limit applies to what one node has measured", "name a profile")
+						line = u.acceptAlone()
+					}
 					u.follow(line)
 				}
 			}
