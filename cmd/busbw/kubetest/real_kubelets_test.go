@@ -18,11 +18,12 @@ const (
 	longWait    = " --timeout=10m"
 )
 
+// In tests of 2 ms, a fake port that catches up on idle time exceeds its rate, and one that does not looks unsteady.
 const smallValues = `image: registry.example/busbw:1
 kubectlImage: registry.example/kubectl:1
 volumes: [{name: profile, configMap: {name: profile}}]
 volumeMounts: [{name: profile, mountPath: /etc/busbw/nccl}]
-accept: {profile: misspelled, soak: 5s, args: [--time=2ms, --bytes=64K, --watch=100ms]}
+accept: {profile: misspelled, soak: 5s, args: [--time=20ms, --bytes=64K, --watch=100ms]}
 `
 
 // delivery is three nodes with real kubelets.
