@@ -52,7 +52,7 @@ func TestLayouts(t *testing.T) {
 	}
 	channels := map[string]string{record.Processes: "P2P/CUMEM × 2", record.Threads: "P2P/direct × 2"} // NCCL's src/transport/p2p.cc
 	for layout, flags := range map[string]string{record.Processes: "--local 1x2 -g 1", record.Threads: "-t 2"} {
-		said := run(shortNCCLRun + "--sizes 4K -R 1 --output " + layout + ".jsonl " + flags)
+		said := run(shortNCCLRun + "--sizes 4K,8K -R 1 --output " + layout + ".jsonl " + flags)
 		text, pids, threads := stored(layout+".jsonl"), loggers(filepath.Join(dir, "log")), layout == record.Threads
 		if len(pids) != 2 || (pids[0] == pids[1]) != threads {
 			t.Errorf("%s: the ranks logged from %v\n%s", layout, pids, said)
@@ -69,6 +69,7 @@ func TestLayouts(t *testing.T) {
 	if said := run("compare old.jsonl processes.jsonl"); !regexp.MustCompile(`layout.*threads.*processes`).MatchString(said) {
 		t.Errorf("compare does not name the layouts:\n%s", said)
 	}
+	keepFirstLine(t, filepath.Join(dir, "threads.jsonl"))
 	said := run(shortNCCLRun + "--sizes 4K,8K -R 1 --local 1x2 --resume threads.jsonl")
 	if strings.Count(stored("threads.jsonl"), `"layout":"threads"`) != 2 {
 		t.Errorf("not resumed with threads:\n%s", said)
