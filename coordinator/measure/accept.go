@@ -17,6 +17,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/reports/base/guard"
 	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion"
 	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/record/nodename"
@@ -170,9 +171,9 @@ type acceptRun struct {
 	failedInCollectives []cluster.Member // see lastPairs
 
 	steadiness     steadiness
-	whyOverTCP     string // why the pair tests fell back to TCP, which one node can cause; "" if they did not
-	pairsOverRDMA  bool   // the pair stage has used the RDMA ports
-	socketsSetting string // with which the site asks for sockets, such as "NCCL_IB_DISABLE=1"; "" if there is none
+	whyOverTCP     string          // why the pair tests fell back to TCP, which one node can cause; "" if they did not
+	testedOver     conclusion.Path // the path of the pair stage
+	socketsSetting string          // with which the site asks for sockets, such as "NCCL_IB_DISABLE=1"; "" if there is none
 }
 
 // A part is a stage of an acceptance. It returns the members for the later stages, or nil for the same.

@@ -56,7 +56,7 @@ func (a *acceptRun) hostsWithPorts() map[string]bool {
 	for _, t := range a.input.Topologies {
 		ports := activeRDMAPorts(t)
 		mayUseSockets := hasOnlyEthernetPorts(t)
-		if a.pairsOverRDMA {
+		if a.pairsUsedRDMA() {
 			mayUseSockets = domains[t.Node] == ""
 		}
 		hosts[t.Node] = len(ports) > 0 && (a.socketsSetting == "" || !mayUseSockets)
@@ -82,7 +82,7 @@ func (a *acceptRun) rdmaOff() accept.RDMAOff {
 	if !slices.ContainsFunc(a.input.Topologies, isExcused) {
 		return accept.RDMAOff{}
 	}
-	return accept.RDMAOff{Setting: a.socketsSetting, PortsCleared: a.pairsOverRDMA}
+	return accept.RDMAOff{Setting: a.socketsSetting, PortsCleared: a.pairsUsedRDMA()}
 }
 
 // racksWithPorts returns, for each NVLink domain, the hosts of the members that could also reach each other by RDMA ports.

@@ -36,7 +36,7 @@ func (a *acceptRun) recheckPairs(ctx context.Context, members []cluster.Member) 
 // multiprocessors themselves: their limits are those of idle GPUs.
 func (a *acceptRun) pairsAfterSoak(ctx context.Context, members []cluster.Member, burn *soakBurn) (*pairs.Report, error) {
 	return a.lastPairs(ctx, members, func(p *pairRun) {
-		if a.pairsOverRDMA && a.steadiness.path != onNCCL {
+		if a.pairsUsedRDMA() && a.steadiness.path != onNCCL {
 			p.checkLoad = burn.check
 		}
 	})

@@ -73,7 +73,7 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 	if n := len(p.pairResults); n > 0 {
 		last := &p.pairResults[n-1]
 		a.whyOverTCP, _ = conclusion.TCPFallback(last)
-		a.pairsOverRDMA = conclusion.PathOf(last) == conclusion.OverRDMA
+		a.testedOver = conclusion.PathOf(last)
 		a.noteSocketsSetting(last)
 	}
 	if others = a.remaining(others); len(others) > 0 && a.opts.Engine != record.NCCLEngine {
@@ -86,6 +86,8 @@ func (a *acceptRun) pairStage(ctx context.Context, members []cluster.Member) ([]
 func (a *acceptRun) hasOtherTraffic() bool {
 	return a.input.Pairs != nil && a.input.Pairs.HasOtherTraffic
 }
+
+func (a *acceptRun) pairsUsedRDMA() bool { return a.testedOver == conclusion.OverRDMA }
 
 // pairPath returns the path of the main pair test. Without RC queue pairs, as on EFA and Slingshot, only NCCL reaches
 // the fabric.
@@ -181,13 +183,10 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 	if a.pairPath(members) == onNCCL || a.newNodeOrder(hostNames(members)).hasSeveralDomains() {
 		return nil
 	}
-	// With queue pairs, a node passes only if RDMA writes have cleared its ports. Without them, the pair stage used TCP.
-	overRDMA := !slices.ContainsFunc(members, func(m cluster.Member) bool { return !a.abilities[m.ID].QueuePairs })
-	wereTooFew := a.input.Pairs != nil && len(a.input.Pairs.Levels) > 0 && a.input.Pairs.Levels[0].TooFewNodes()
 	inOneRack := a.areOneRack(members)
-	limits := pairs.Limits{PortsTested: overRDMA && !wereTooFew, UnlikeRails: a.file.hardware.Slots != nil,
+	limits := pairs.Limits{Tested: a.testedPath(members), UnlikeRails: a.file.hardware.Slots != nil,
 		Oversubscription: a.pairLimits(record.LinkNCCL, "cuda").Oversubscription}
-	if isOnSameLinks := a.pairsOverRDMA && !inOneRack; isOnSameLinks && a.input.Pairs != nil {
+	if isOnSameLinks := a.pairsUsedRDMA() && !inOneRack; isOnSameLinks && a.input.Pairs != nil {
 		limits.Shared = a.input.Pairs.Sharing
 	}
 	report, left, err := a.extraPairs(ctx, members, onNCCL, ncclPairsName, func(p *pairRun) {
@@ -210,6 +209,17 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 		a.input.Findings = append(a.input.Findings, f)
 	}
 	return err
+}
+
+// testedPath returns the path on which the pair stage judges the ports of members, if any.
+func (a *acceptRun) testedPath(members []cluster.Member) conclusion.Path {
+	switch r := a.input.Pairs; {
+	case r != nil && len(r.Levels) > 0 && r.Levels[0].TooFewNodes():
+		return conclusion.NoPath
+	case sliceutil.All(members, func(m cluster.Member) bool { return a.abilities[m.ID].QueuePairs }):
+		return conclusion.OverRDMA // such a node passes only if RDMA writes have cleared its ports
+	}
+	return a.testedOver
 }
 
 // extraPairs runs a further pair test and returns its report, if any, and the members that took part. It has its own file,

@@ -91,7 +91,7 @@ func (a *acceptRun) untestedPorts(m cluster.Member, mustUse bool) accept.Unteste
 	pairsRan := slices.ContainsFunc(a.input.Stages, func(s accept.Stage) bool { return s.Name == pairsName && s.Ran })
 	switch {
 	case !pairsRan || a.networks[m.Host].isUsed:
-	case a.pairsOverRDMA && a.socketsSetting != "" && a.networks[m.Host].chosen != "":
+	case a.pairsUsedRDMA() && a.socketsSetting != "" && a.networks[m.Host].chosen != "":
 		return accept.Untested{Test: "NCCL over its RDMA ports", Why: a.socketsSetting + " turns them off",
 			Remedy: "remove that setting from the command, the workers and nccl.conf"}
 	case !mustUse:

@@ -135,7 +135,13 @@ func (f *fakeCluster) run(t testing.TB, rounds int) *Report {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return f.settle(t, table)
+}
+
+// settle adds to a table what each report proposes.
+func (f *fakeCluster) settle(t testing.TB, table *Table) *Report {
 	var rep *Report
+	var err error
 	for settled := 0; settled < 8; {
 		if rep, err = Judge(table, f.limit); err != nil {
 			t.Fatal(err)

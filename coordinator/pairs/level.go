@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/stats"
 	"busbw/reports/stats/straggler"
 )
@@ -23,8 +24,8 @@ type Limits struct {
 	QueuePairs int
 	// Oversubscription is the highest acceptable ratio of a group's ports to its uplink; 0 if none is expected.
 	Oversubscription float64
-	// PortsTested means that another test judges the ports, so a pair is slow only if its place in the fabric cannot explain it.
-	PortsTested bool
+	// Tested is the path on which another test judges the ports, if any.
+	Tested conclusion.Path
 	// Shared has the shared links that another test has found, or is nil. The pairs avoid them, and do not survey them again.
 	Shared *Sharing
 	// LineGBps is the line rate of interfaces for which no source has a limit; 0 if unknown. Nodes pass by reaching it.
@@ -129,8 +130,7 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	healthy := slices.DeleteFunc(slices.Clone(all), func(v float64) bool { return v < healthyShare*around })
 	healthy = t.standardLevel(w, topLevel(healthy, around), best, limit)
 	isSmallSet := limit == 0 && nodes < minNodes
-	isWellSupported := isMost(len(healthy), len(all)) || isAtLeastHalf(len(healthy), len(all)) && len(healthy) >= minSamples
-	if isSmallSet && !isWellSupported && !t.isTwoPairsOfNodes() {
+	if isSmallSet && !t.isWellSupported(w, healthy, len(all)) && !t.isTwoPairsOfNodes() {
 		// Among so few samples the best ones may be chance, so use all that worked.
 		if worked := slices.DeleteFunc(slices.Clone(all), func(v float64) bool { return v <= FailedGBps }); len(worked) > 0 {
 			healthy = worked
@@ -155,11 +155,27 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	lv.fewNodes, lv.oneMachine, lv.source = nodes < minNodes, t.OneMachine, l.Source
 	lv.Relative = !lv.fewNodes || lv.Absolute == 0
 	lv.setMargin(straggler.PairBandwidth.NoisyMargin(lv.Noise / lv.Typical))
-	if l.PortsTested {
+	if t.arePortsTested(l) {
 		lv.fewNodes = lv.fewNodes && t.OneMachine // the wide margin allows for chance
 		lv.setMargin(max(lv.margin, maxLevelGap))
 	}
 	return lv, true
+}
+
+// isWellSupported reports whether a level holds many of all samples, or most routes. Slow pairs are measured again, so
+// they can have most of the samples.
+func (t *Table) isWellSupported(w Direction, level []float64, samples int) bool {
+	if isAtLeastHalf(len(level), samples) && len(level) >= minSamples {
+		return true
+	}
+	routes := t.routes(w)
+	return isMost(len(valuesFrom(routes, slices.Min(level))), len(routes))
+}
+
+// arePortsTested reports whether another test judges the ports of t. A pair is then slow only if its place in the fabric
+// cannot explain it. A test over TCP says nothing about RDMA ports, such as those of EFA.
+func (t *Table) arePortsTested(l Limits) bool {
+	return l.Tested == conclusion.OverRDMA || l.Tested == conclusion.OverTCP && t.overTCP
 }
 
 // standardLevel returns the bandwidths against which pairs are judged: upper, or a second level within maxLevelGap below it.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"busbw/reports/conclusion"
 )
 
 // disjointPairSamples returns the samples of pairs that share no node, from node 10 on.
@@ -232,5 +234,33 @@ func TestValleyBetweenTwoLevels(t *testing.T) {
 		}
 		slices.Sort(values)
 		expectByRule(t, rule, fmt.Sprint(c.lowest), float32(aboveValley(values, 100)[0]))
+	}
+}
+
+// NCCL's pairs differ by more than ports do. That excuses them only on the path whose ports another test has judged.
+func TestWideMarginNeedsPortsTestedOnTheSamePath(t *testing.T) {
+	for _, c := range []struct {
+		tested          conclusion.Path
+		overTCP, isWide bool
+	}{
+		{conclusion.OverRDMA, false, true}, {conclusion.OverRDMA, true, true}, {conclusion.OverTCP, true, true},
+		{conclusion.OverTCP, false, false}, {conclusion.NoPath, true, false}, {conclusion.NoPath, false, false},
+	} {
+		for seed := range uint64(14) {
+			for share, isFound := range map[float64]bool{0.88: !c.isWide, 0.6: true} {
+				f := newFake(seed, 2+int(seed/2), 8, 0)
+				f.noise = 0.005
+				f.slowNIC(1, 3, share)
+				table := f.measured(0)
+				table.overTCP = c.overTCP
+				r, err := Judge(table, Limits{Tested: c.tested})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got := subjects(r); len(got) > 0 != isFound {
+					t.Errorf("%+v, seed %d, a port at %v of its rate: %q", c, seed, share, got)
+				}
+			}
+		}
 	}
 }

@@ -14,7 +14,7 @@ type Probe struct {
 	Rail      int       `json:"rail"`
 	Direction Direction `json:"way"`  // from A to B, or both directions
 	Name      string    `json:"text"` // for display
-	repeat    bool      // run it even if it has already run alone
+	repeat    bool      // run it until it has run alone as often as a confirmation needs
 }
 
 func (t *Table) probe(a, b, rail int, w Direction) Probe {
@@ -83,21 +83,22 @@ func (r *Report) dedupProbes(t *Table) {
 	for _, cu := range r.Culprits {
 		r.Next = append(r.Next, cu.Try...)
 	}
-	done := map[Probe]bool{}
+	timesAlone := map[Probe]int{}
 	for _, s := range t.Bandwidth {
 		if s.Alone {
-			done[Probe{A: s.A, B: s.B, Rail: s.Rail, Direction: s.Direction}] = true
+			timesAlone[Probe{A: s.A, B: s.B, Rail: s.Rail, Direction: s.Direction}]++
 			if s.Direction == Both {
-				done[Probe{A: s.B, B: s.A, Rail: s.Rail, Direction: s.Direction}] = true
+				timesAlone[Probe{A: s.B, B: s.A, Rail: s.Rail, Direction: s.Direction}]++
 			}
 		}
 	}
 	var next []Probe
-	again := map[Probe]bool{}
+	proposed := map[Probe]bool{}
 	for _, p := range r.Next {
 		k := Probe{A: p.A, B: p.B, Rail: p.Rail, Direction: p.Direction}
-		if (!done[k] || p.repeat && !again[k]) && len(next) < maxProbes {
-			done[k], again[k] = true, true
+		isNeeded := timesAlone[k] == 0 || p.repeat && timesAlone[k] < confirmations
+		if isNeeded && !proposed[k] && len(next) < maxProbes {
+			proposed[k] = true
 			next = append(next, p)
 		}
 	}
@@ -147,7 +148,9 @@ func (l *locator) repeatProbes(us []int) (try []Probe) {
 		for _, m := range l.observed[u] {
 			p, _, _ := l.t.splitUnit(int(m.partner))
 			if m.value < l.slow() && s != receives && len(try) < 4 {
-				try = append(try, l.t.probe(n, p, r, l.lv.Direction))
+				again := l.t.probe(n, p, r, l.lv.Direction)
+				again.repeat = m.alone
+				try = append(try, again)
 			}
 		}
 	}

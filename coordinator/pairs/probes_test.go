@@ -1,6 +1,10 @@
 package pairs
 
-import "testing"
+import (
+	"testing"
+
+	"busbw/reports/conclusion"
+)
 
 func TestProbeNamesItsNodesAndRail(t *testing.T) {
 	expectValues(t, "n2 → n0 rail 1", tableOf("0-2/1=1").probe(2, 0, 1, OneWay).Name)
@@ -101,4 +105,28 @@ func TestUnmeasuredPortGetsTheNextNodeOfItsLeaf(t *testing.T) {
 	expect("on all rails", partition{}, partition{rail: -1, fromLeaves: true}, "[3>1/0 5>4/1]")
 	expect("on one rail", partition{}, partition{rail: 0, fromLeaves: true}, "[3>1/0]")
 	expect("from the earlier direction", partition{rail: 1, fromLeaves: true}, partition{}, "[5>4/1]")
+}
+
+// Two nodes have no other partner, and each of their tests may have run alone. One slow test must not decide.
+func TestSlowPairOfTwoNodesIsRepeated(t *testing.T) {
+	for seed := range uint64(28) {
+		for _, lasts := range []bool{false, true} {
+			f := newFake(seed, 2, 3+int(seed%6), 0)
+			f.limit = Limits{Tested: conclusion.OverRDMA}
+			f.slowNIC(1, 1, 0.5)
+			table := f.measured(0)
+			for i := range table.Bandwidth {
+				table.Bandwidth[i].Alone = true
+			}
+			if !lasts {
+				clear(f.port)
+			}
+			first := len(table.Bandwidth)
+			r := f.settle(t, table)
+			repeats, most := len(table.Bandwidth)-first, 3*(confirmations-1) // each way, and both
+			if got := subjects(r); len(got) > 0 != lasts || repeats == 0 || repeats > most {
+				t.Errorf("seed %d, lasting %v: %q after %d repeats", seed, lasts, got, repeats)
+			}
+		}
+	}
 }

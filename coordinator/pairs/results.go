@@ -56,6 +56,7 @@ func FromResults(results []record.Result) (*Table, []string, error) {
 		case len(r.RankP50) != 2*len(r.Pairs):
 			continue
 		}
+		t.overTCP = t.overTCP || conclusion.PathOf(&r) == conclusion.OverTCP
 		t.adoptPorts(&r)
 		t.noteMeanShares(&r)
 		if r.Root != nil && r.Limit != nil && r.Limit.Name == record.LineRateLimit && !t.OneMachine {

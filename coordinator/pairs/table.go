@@ -80,6 +80,7 @@ type Table struct {
 	portCounts  record.PairPorts    // zero if unknown
 	substitutes []record.Substitute // rails that were not measured
 	streamed    bool                // see TestKind.Streamed
+	overTCP     bool                // also on NCCL's sockets
 	history     bool                // the samples are the newest of a watch, whose course package drift judges
 	uncontended bool                // the samples that a shared link may have slowed are left out, so they show no groups
 	onlyRails   []int               // the samples of other rails are left out; nil: none are

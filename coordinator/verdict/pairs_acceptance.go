@@ -37,8 +37,15 @@ func (f *PairJudge) judgeSupplement(t *pairs.Table, records []record.Result, mai
 // inform adds what a main test has established to the limits of its supplement.
 func (e *PairTable) inform(l *pairs.Limits) {
 	l.UnlikeRails = e.Results[0].NICSlots != nil
-	if pairs.KindOf(e.Results).Link == record.LinkVerbs && len(e.Pairs.Levels) > 0 {
-		l.PortsTested, l.Shared = !e.Pairs.Levels[0].TooFewNodes(), e.Pairs.Sharing
+	if len(e.Pairs.Levels) == 0 {
+		return
+	}
+	path := conclusion.OverTCP
+	if pairs.KindOf(e.Results).Link == record.LinkVerbs {
+		path, l.Shared = conclusion.OverRDMA, e.Pairs.Sharing
+	}
+	if !e.Pairs.Levels[0].TooFewNodes() {
+		l.Tested = path
 	}
 }
 

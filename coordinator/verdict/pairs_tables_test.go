@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/pairs"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 )
 
@@ -33,12 +34,12 @@ func TestASupplementWithEnoughNodesCanLeaveThemUnknown(t *testing.T) {
 }
 
 func TestASupplementInheritsWhatThePortsShowed(t *testing.T) {
-	for link, isOfPorts := range map[string]bool{record.LinkVerbs: true, record.LinkTCP: false} {
+	for link, path := range map[string]conclusion.Path{record.LinkVerbs: conclusion.OverRDMA, record.LinkTCP: conclusion.OverTCP} {
 		main := tableThatEnds(record.Pass)
 		main.Results = pairTest("run", func(r *record.Result) { r.Link = link })
 		main.Pairs.Levels, main.Pairs.Sharing = make([]pairs.Level, 1), &pairs.Sharing{}
 		var l pairs.Limits
-		if main.inform(&l); l.UnlikeRails || l.PortsTested != isOfPorts || (l.Shared != nil) != isOfPorts {
+		if main.inform(&l); l.UnlikeRails || l.Tested != path || (l.Shared != nil) != (path == conclusion.OverRDMA) {
 			t.Errorf("over %s: %+v", link, l)
 		}
 	}

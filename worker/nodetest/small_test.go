@@ -30,27 +30,18 @@ func smallMachine(name string, n int, cuda ...string) *Machine {
 
 func newUser(t *testing.T, m *Machine) user { return user{t, m, install(t, m)} }
 
-// try runs a command line in a shell, and returns its output and exit status.
-func (u user) try(line string) (string, int) {
+// enter runs a command line in a shell, and returns its output.
+func (u user) enter(line string, wantStatus int) string {
 	u.Helper()
 	cmd := Command(u.dir, u.machine, "/bin/sh", "-c", "PATH="+built+":$PATH; "+line)
 	var out bytes.Buffer
 	cmd.Dir, cmd.Stdout, cmd.Stderr = u.dir, &out, &out
-	if err := cmd.Run(); cmd.ProcessState == nil {
-		u.Fatalf("%s: %v", line, err)
-	}
+	err := cmd.Run()
 	u.Logf("$ %s\n%s", line, &out)
-	return out.String(), cmd.ProcessState.ExitCode()
-}
-
-// enter is try for a command whose exit status is known.
-func (u user) enter(line string, wantStatus int) string {
-	u.Helper()
-	out, status := u.try(line)
-	if status != wantStatus {
-		u.Errorf("%s: exit status %d, expected %d", line, status, wantStatus)
+	if cmd.ProcessState.ExitCode() != wantStatus {
+		u.Errorf("%s: %v, expected exit status %d", line, err, wantStatus)
 	}
-	return out
+	return out.String()
 }
 
 func (u user) results(name string) []record.Result {
@@ -203,16 +194,7 @@ func TestSmallServerBesideOneWithoutRDMA(t *testing.T) {
 	if strings.Contains(out, "--profile auto") {
 		t.Error("the profile auto would fail the node without RDMA")
 	}
-	out, status := u.try(shortened("NCCL_IB_DISABLE=1 " + accept))
-	expectAll(t, out, "pairs of 2 nodes: 1 round; TCP in host memory", "pairs of 2 nodes: 1 round; NCCL in GPU memory")
-	// The rails on NCCL are compared within 5 %, and the fakes share the CPUs, so their rates can differ by more.
-	want := 0
-	if regexp.MustCompile(`(?m)^unknown .* undecided .*, on NCCL:`).MatchString(out) {
-		want = 3
-	}
-	if status != want || strings.Contains(out, "\nfail ") {
-		t.Errorf("exit status %d, expected %d and no failure", status, want)
-	}
+	u.follow("NCCL_IB_DISABLE=1 " + accept)
 }
 
 func TestSmallMachineWithoutNCCL(t *testing.T) {
