@@ -10,7 +10,9 @@ import (
 
 // EscapeMarkdown escapes s so that Markdown shows it literally, on one line.
 func EscapeMarkdown(s string) string {
-	s = strings.NewReplacer(`\`, `\\`, "&", "&amp;", "\n", " ", "[", `\[`, "|", `\|`, "<", "&lt;", "`", "'", "~", `\~`, "*", `\*`).Replace(s)
+	s = strings.NewReplacer(
+		`\`, `\\`, "&", "&amp;", "\n", " ", "[", `\[`, "|", `\|`, "<", "&lt;", "`", "\\`", "~", `\~`, "*", `\*`,
+	).Replace(s)
 	var b strings.Builder
 	for i := range len(s) {
 		// Inside a word, an underscore is not emphasis (CommonMark 6.2), so mlx5_0 can still be searched for.
