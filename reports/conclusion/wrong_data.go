@@ -75,15 +75,17 @@ func StepAfterWrongData(results []record.Result, wrongRuns ...string) (kind Step
 func stepOnNCCL(wrong, right [][]*record.Result) Step {
 	all := slices.Concat(wrong...)
 	untried := sliceutil.Filter(precautions(), func(p precaution) bool { return !slices.ContainsFunc(all, p.isTaken) })
-	var setups []ncclpath.Setup
+	var setups []shownSetup
 	var versions []string
 	for _, run := range wrong {
-		s := ncclpath.SetupOf(run[0])
+		shown := shownSetupOf(run[0])
+		s := shown.Setup
 		// An unknown version differs from a known one only after the last precaution, when the step has asked for another.
 		if s[ncclpath.Library] == "" && len(untried) == 0 && (asksForRings(run[0]) || choseRings(run[0])) {
 			s[ncclpath.Library] = "unknown"
 		}
-		if setups = append(setups, s); s[ncclpath.Library] != "" {
+		setups = append(setups, shown)
+		if s[ncclpath.Library] != "" {
 			versions = textfmt.AppendUnique(versions, s[ncclpath.Library])
 		}
 	}
@@ -165,9 +167,25 @@ func repeatsIn(run, failed []*record.Result) (repeats []*record.Result) {
 	return repeats
 }
 
+// A shownSetup is what a run shows of its settings and versions.
+type shownSetup struct {
+	ncclpath.Setup
+	hasAllVariables bool // a log has them only with NCCL_DEBUG=INFO, which also shows its network
+}
+
+func shownSetupOf(r *record.Result) shownSetup {
+	showsNetwork := r.Effective[record.NCCLNetwork] != "" || r.Effective[record.NCCLTransports] != ""
+	return shownSetup{ncclpath.SetupOf(r), !r.IsImported() || showsNetwork}
+}
+
+// shows reports whether the value of name is known, or that it was unset.
+func (s shownSetup) shows(name string) bool {
+	return s.Setup[name] != "" || s.hasAllVariables && ncclpath.IsVariable(name)
+}
+
 // cureIn names all precautions of repeats, and whatever else sets them apart from all wrong runs.
 // It returns "" unless one of these is new.
-func cureIn(repeats []*record.Result, untried []precaution, wrong []ncclpath.Setup) string {
+func cureIn(repeats []*record.Result, untried []precaution, wrong []shownSetup) string {
 	var parts []string
 	isNew := false
 	for _, p := range precautions() {
@@ -176,14 +194,13 @@ func cureIn(repeats []*record.Result, untried []precaution, wrong []ncclpath.Set
 			parts, isNew = append(parts, p.setting), isNew || isFirstTry
 		}
 	}
-	right := ncclpath.SetupOf(repeats[0])
-	differing := slices.Concat(sliceutil.Map(wrong, right.Differences)...)
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(differing))) {
+	right := shownSetupOf(repeats[0])
+	differences := func(s shownSetup) []string { return right.Differences(s.Setup) }
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(sliceutil.Map(wrong, differences)...)))) {
 		isNamed := slices.ContainsFunc(parts, func(part string) bool { return strings.HasPrefix(part, name+"=") })
-		isShared := func(s ncclpath.Setup) bool {
-			return (s[name] != "" || ncclpath.IsVariable(name)) && !slices.Contains(right.Differences(s), name)
-		}
-		if !isNamed && !slices.ContainsFunc(wrong, isShared) {
+		known := sliceutil.Filter(wrong, func(s shownSetup) bool { return s.shows(name) })
+		differs := func(s shownSetup) bool { return slices.Contains(differences(s), name) }
+		if !isNamed && right.shows(name) && len(known) > 0 && sliceutil.All(known, differs) {
 			parts, isNew = append(parts, right.Describe(name)), true
 		}
 	}

@@ -201,3 +201,34 @@ func TestACureHasAllItsSettingsAndNoPassWithoutThem(t *testing.T) {
 		}
 	}
 }
+
+// A log shows its variables only with NCCL_DEBUG=INFO.
+func TestACureNeedsLogsThatShowTheirSettings(t *testing.T) {
+	test := func(run string, isWrong bool, config map[string]string) []record.Result {
+		return recordtest.Modify(ncclTest(run, "all_reduce", config, isWrong), func(r *record.Result) {
+			if config != nil {
+				r.Effective = map[string]string{record.NCCLNetwork: "IB"}
+			}
+		})
+	}
+	type config = map[string]string
+	hca, secret := config{"NCCL_IB_HCA": "mlx5"}, config{"NCCL_PLUGIN_TOKEN": "hunter2"}
+	for _, c := range []struct {
+		wrong, right config // nil for a log without NCCL_DEBUG
+		cure         string
+	}{
+		{hca, nil, ""},
+		{nil, hca, ""},
+		{nil, config{"NCCL_IB_HCA": "mlx5", "NCCL_PROTO": "^LL128"}, WithoutLL128},
+		{hca, config{}, "NCCL_IB_HCA unset"},
+		{config{}, hca, "NCCL_IB_HCA=mlx5"},
+		{config{}, secret, "NCCL_PLUGIN_TOKEN=" + record.Redacted},
+		{secret, config{}, "NCCL_PLUGIN_TOKEN unset"},
+	} {
+		_, text := StepAfterWrongData(append(test("1", true, c.wrong), test("2", false, c.right)...))
+		cure, _, isCured := strings.Cut(strings.TrimPrefix(text, "the data was right with "), ": use that")
+		if isCured != (c.cure != "") || isCured && cure != c.cure {
+			t.Errorf("wrong with %v, right with %v: %s", c.wrong, c.right, text)
+		}
+	}
+}

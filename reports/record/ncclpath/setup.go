@@ -81,8 +81,8 @@ func (s Setup) Differences(other Setup) (names []string) {
 // Describe returns "NCCL_ALGO=Ring", "NCCL_ALGO unset" or "NCCL 2.21.5".
 func (s Setup) Describe(name string) string {
 	const maxValue = 100
-	switch value := textfmt.Sanitize(s[name], maxValue); {
-	case value == "":
+	switch value := textfmt.Sanitize(record.RedactValue(name, s[name]), maxValue); {
+	case s[name] == "":
 		return name + " unset"
 	case IsVariable(name):
 		return name + "=" + value
