@@ -276,3 +276,11 @@ func (r *Result) PortShare() (share float64, ok bool) {
 	}
 	return float64(r.Bytes) / r.LaunchTime() / 1e9 / r.Limit.GBps, true
 }
+
+// PortShare is that of all launches. The embedded result is only the first.
+func (m *Measurement) PortShare() (share float64, ok bool) {
+	if !m.IsPortBandwidth() || m.Limit == nil || m.Launches == 0 {
+		return 0, false
+	}
+	return float64(m.Bytes) / m.Stats.Median / 1e9 / m.Limit.GBps, true
+}

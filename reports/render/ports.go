@@ -30,15 +30,17 @@ const portGridLegend = "Each test is shown at one size: bandwidth at its largest
 
 // splitPortGrids returns grids of the runs of perftest, if these come from several files, and the runs that need their own tables.
 func splitPortGrids(runs [][]record.Result) (grids portGrids, rest [][]record.Result) {
-	var shown []*record.Result
+	var shown []*record.Measurement
 	for _, run := range runs {
-		if tests := sliceutil.Pointers(run); sliceutil.All(tests, fitsPortGrid) {
+		if sliceutil.All(sliceutil.Pointers(run), fitsPortGrid) {
+			tests := sliceutil.Pointers(record.Measurements(run))
 			shown = append(shown, sliceutil.Map(sliceutil.GroupBy(tests, portGridTitle), tellingSize)...)
 		} else {
 			rest = append(rest, run)
 		}
 	}
-	if len(sliceutil.Distinct(sliceutil.Map(shown, fileOf))) < 2 {
+	files := sliceutil.Map(shown, func(m *record.Measurement) string { return fileOf(&m.Result) })
+	if len(sliceutil.Distinct(files)) < 2 {
 		return nil, runs
 	}
 	return sliceutil.Map(sliceutil.GroupBy(shown, portGridTitle), newPortGrid), rest
@@ -51,20 +53,20 @@ func fitsPortGrid(r *record.Result) bool {
 	return r.IsImported() && isOfPort && isWhole && len(r.Seconds) > 0 && !scaling.HasFault(r)
 }
 
-func portGridTitle(r *record.Result) string {
-	title := textfmt.SanitizeCell(r.Op) + ", " + textfmt.SanitizeCell(r.Engine)
-	if r.InGPU() {
+func portGridTitle(m *record.Measurement) string {
+	title := textfmt.SanitizeCell(m.Op) + ", " + textfmt.SanitizeCell(m.Engine)
+	if m.InGPU() {
 		title += ", GPU memory"
 	}
-	if r.Config["bidirectional"] == "true" {
+	if m.Config["bidirectional"] == "true" {
 		title += ", both directions at once, per direction"
 	}
 	return title
 }
 
 // tellingSize returns the result that stands for the sizes of a test.
-func tellingSize(sizes []*record.Result) *record.Result {
-	bySize := func(a, b *record.Result) int { return cmp.Compare(a.Bytes, b.Bytes) }
+func tellingSize(sizes []*record.Measurement) *record.Measurement {
+	bySize := func(a, b *record.Measurement) int { return cmp.Compare(a.Bytes, b.Bytes) }
 	if sizes[0].IsPortBandwidth() {
 		return slices.MaxFunc(sizes, bySize)
 	}
@@ -72,44 +74,44 @@ func tellingSize(sizes []*record.Result) *record.Result {
 }
 
 // slownessOf returns the latency of a test, or its seconds per byte.
-func slownessOf(r *record.Result) float64 {
-	if r.IsPortBandwidth() {
-		return r.LaunchTime() / float64(max(1, r.Bytes))
+func slownessOf(m *record.Measurement) float64 {
+	if m.IsPortBandwidth() {
+		return m.Stats.Median / float64(max(1, m.Bytes))
 	}
-	return r.LaunchTime()
+	return m.Stats.Median
 }
 
-func newPortGrid(tests []*record.Result) portGrid {
-	slices.SortStableFunc(tests, func(a, b *record.Result) int { return cmp.Compare(slownessOf(b), slownessOf(a)) })
+func newPortGrid(tests []*record.Measurement) portGrid {
+	slices.SortStableFunc(tests, func(a, b *record.Measurement) int { return cmp.Compare(slownessOf(b), slownessOf(a)) })
 	g := portGrid{Grid: Grid{Heads: make([][]string, 1), Rows: make([][]string, len(tests))}}
 	g.title = fmt.Sprintf("%s: %s, the slowest first", portGridTitle(tests[0]), textfmt.Count(len(tests), "test"))
-	addColumn := func(heading string, text func(*record.Result) string) {
+	addColumn := func(heading string, text func(*record.Measurement) string) {
 		g.Heads[0] = append(g.Heads[0], heading)
-		for i, r := range tests {
-			g.Rows[i] = append(g.Rows[i], cmp.Or(text(r), textfmt.None))
+		for i, m := range tests {
+			g.Rows[i] = append(g.Rows[i], cmp.Or(text(m), textfmt.None))
 		}
 	}
-	addColumn("test", func(r *record.Result) string { return textfmt.SanitizeText(strings.TrimSuffix(r.Run, "#1")) })
-	addColumn("size", (*record.Result).SizeText)
+	addColumn("test", func(m *record.Measurement) string { return textfmt.SanitizeText(strings.TrimSuffix(m.Run, "#1")) })
+	addColumn("size", (*record.Measurement).SizeText)
 	if tests[0].IsPortBandwidth() {
-		addColumn("GB/s", func(r *record.Result) string { return textfmt.PreciseRate(1e-9 / slownessOf(r)) })
-		addColumn("Gb/s", func(r *record.Result) string { return textfmt.PreciseRate(8e-9 / slownessOf(r)) })
+		addColumn("GB/s", func(m *record.Measurement) string { return textfmt.PreciseRate(1e-9 / slownessOf(m)) })
+		addColumn("Gb/s", func(m *record.Measurement) string { return textfmt.PreciseRate(8e-9 / slownessOf(m)) })
 	} else {
-		addColumn("time", func(r *record.Result) string { return textfmt.Time(r.LaunchTime()) })
+		addColumn("time", func(m *record.Measurement) string { return textfmt.Time(m.Stats.Median) })
 	}
-	if slices.ContainsFunc(tests, func(r *record.Result) bool { return r.Limit != nil }) {
-		addColumn("of the port", func(r *record.Result) string { return textfmt.OptionalPercent(r.PortShare()) })
+	if slices.ContainsFunc(tests, func(m *record.Measurement) bool { return m.Limit != nil }) {
+		addColumn("of the port", func(m *record.Measurement) string { return textfmt.OptionalPercent(m.PortShare()) })
 	}
-	settings, names := map[*record.Result]map[string]string{}, map[string]string{}
-	for _, r := range tests {
-		settings[r] = scaling.Settings(r)
-		maps.Copy(names, settings[r])
+	settings, names := map[*record.Measurement]map[string]string{}, map[string]string{}
+	for _, m := range tests {
+		settings[m] = scaling.Settings(&m.Result)
+		maps.Copy(names, settings[m])
 	}
 	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if sliceutil.All(tests, func(r *record.Result) bool { return settings[r][name] == names[name] }) {
+		if sliceutil.All(tests, func(m *record.Measurement) bool { return settings[m][name] == names[name] }) {
 			g.settings = strings.TrimSpace(g.settings + " " + textfmt.Setting(name, names[name]))
 		} else {
-			addColumn(textfmt.SanitizeCell(name), func(r *record.Result) string { return textfmt.SanitizeCell(settings[r][name]) })
+			addColumn(textfmt.SanitizeCell(name), func(m *record.Measurement) string { return textfmt.SanitizeCell(settings[m][name]) })
 		}
 	}
 	return g

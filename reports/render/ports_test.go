@@ -51,3 +51,15 @@ func TestPortGridsHaveTheSlowestFirst(t *testing.T) {
 		}
 	}
 }
+
+// With --run_infinitely, perftest prints many rows of one size.
+func TestRepeatedRowsOfAPortCountByTheirMedian(t *testing.T) {
+	repeated := slices.Concat(portRun("a", "read_bw", 5), portRun("a", "read_bw", 48), portRun("a", "read_bw", 48))
+	grids, _ := splitPortGrids([][]record.Result{repeated, portRun("b", "read_bw", 24)})
+	if got, want := fmt.Sprint(grids[0].Rows), "[[b 1 MiB 24.00 192.0 48 % of-b] [a 1 MiB 48.00 384.0 96 % of-a]]"; got != want {
+		t.Errorf("bandwidths %s, expected %s", got, want)
+	}
+	if share := formatCells(&record.Measurements(repeated)[1], false).share; share != "96 %" {
+		t.Errorf("the table has a share of %s", share)
+	}
+}
