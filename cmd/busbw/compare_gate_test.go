@@ -293,3 +293,24 @@ func TestNightlyGateOnImportedLogs(t *testing.T) {
 		t.Errorf("without the named files: exit status %d: %s", status, errs)
 	}
 }
+
+// With a log for each launch, no later test shows that the job went on.
+func TestGateDoesNotPassALogThatStops(t *testing.T) {
+	const timeLimit = "slurmstepd: error: *** STEP 7.0 ON gpu00 CANCELLED AT 2026-12-01T10:00:00 DUE TO TIME LIMIT ***\n"
+	t.Chdir(t.TempDir())
+	random := rand.New(rand.NewPCG(5, 6))
+	for dir, ends := range map[string][]string{"whole": nil, "silent": {""}, "limit": {timeLimit}} {
+		for launch := range 10 {
+			n := wholeTest()
+			if launch < len(ends) {
+				n.keep, n.cut, n.after = upToSize(256<<10), true, ends[launch]
+			}
+			clitest.WriteFile(t, fmt.Sprintf("%s/%d.log", dir, launch), n.log(random))
+		}
+	}
+	expectGate(t, "a silent stop", exitFail, "", "whole", "silent")
+	expectGate(t, "a time limit", exitOK, "", "whole", "limit")
+	expectGate(t, "a time limit excuses no silent stop", exitFail, "", "limit", "silent")
+	expectGate(t, "both stop alike", exitOK, "", "old=silent", "new=silent")
+	expectGate(t, "only the baseline stops", exitOK, "", "silent", "whole")
+}
