@@ -212,17 +212,17 @@ func (f *planFlags) request(errs io.Writer, files []string) (q *plan.Request, er
 			return nil, err
 		}
 	}
+	p, err := f.profile.load(errs)
+	if err != nil {
+		return nil, err
+	}
 	if f.profile.name != "" {
-		p, err := f.profile.load(errs)
-		if err != nil {
-			return nil, err
-		}
 		if q.Cluster, err = plan.FromProfile(p.For(profile.Found{})); err != nil {
 			return nil, usageError{err}
 		}
 		q.Curve = true
 	}
-	if q.Like, q.LikeFiles, err = readMeasurements(errs, f.like); err != nil {
+	if q.Like, q.LikeFiles, err = readMeasurements(errs, f.like, p); err != nil {
 		return nil, err
 	}
 	if q.Ops == nil {

@@ -133,3 +133,29 @@ func TestPlanPrintsACommandForEachOtherTable(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanWarnsOfResultsThatReportFaults(t *testing.T) {
+	log := func(nodes int, busbw float64) string {
+		text, ranks := "# Collective test starting: all_reduce_perf\n", 8*nodes
+		for rank := range ranks {
+			text += fmt.Sprintf("# Rank %d Pid 5 on n%d device %d [0x01] NVIDIA H100 80GB HBM3\n", rank, rank/8, rank%8)
+		}
+		algbw := busbw * float64(ranks) / float64(2*(ranks-1))
+		half := fmt.Sprintf(" %.0f %.2f %.2f 0", (4<<30)/algbw/1e3, algbw, busbw)
+		return describeIn(t, text+"4294967296 1073741824 float sum -1"+half+half+"\n")
+	}
+	for args, want := range map[string]string{
+		log(1, 470):                             "",
+		log(1, 160):                             "busbw report finds something slow",
+		log(4, 45):                              "", // the ports are unknown
+		log(4, 350) + " --profile hgx-h100-ndr": "",
+		log(4, 45) + " --profile hgx-h100-ndr":  "misses a limit",
+		log(4, 45) + " --network 8x400":         "misses a limit",
+		log(4, 45) + " --network 8x400 --check": "misses a limit",
+	} {
+		_, messages := plannedSheet("busbw plan --sizes 4G --like " + args)
+		if !strings.Contains(messages, want) || strings.Contains(messages, "warning: --like") != (want != "") {
+			t.Errorf("%s: expected %q in %q", args, want, messages)
+		}
+	}
+}

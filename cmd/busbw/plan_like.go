@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,16 +13,22 @@ import (
 
 	"busbw/collectives/schedule"
 	"busbw/coordinator/plan"
+	"busbw/coordinator/profile"
+	"busbw/coordinator/verdict"
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/inputs"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // readMeasurements reads the results of --like: files, logs and directories. files has the file of each result.
-func readMeasurements(errs io.Writer, names []string) (all []record.Result, files []string, err error) {
+// p describes the measured nodes, and may be nil.
+func readMeasurements(errs io.Writer, names []string, p *profile.Profile) (all []record.Result, files []string, err error) {
 	seen := inputs.FileSet{}
+	var read []inputs.File
+	var stored []store.Output
 	for _, name := range inputs.ReadingOrder(names) {
 		set, err := inputs.Read([]string{name}, inputs.Options{Seen: seen})
 		var results []record.Result
@@ -43,9 +50,27 @@ func readMeasurements(errs io.Writer, names []string) (all []record.Result, file
 		if gap := conclusion.PathGapsOf(results).RDMA; gap != "" {
 			warn(errs, []string{name + " does not measure " + gap + ": what is fitted to it holds only for TCP"})
 		}
-		all = append(all, results...)
+		all, read, stored = append(all, results...), append(read, set.Files...), append(stored, set.Stored...)
+	}
+	if len(all) > 0 {
+		loaded := inputs.Join(read) // a node may be slow only against those of other files
+		loaded.Stored = stored
+		v := verdict.OfFiles(names, &loaded, p)
+		warnOfFaults(errs, &v.Conclusion)
 	}
 	return all, files, nil
+}
+
+// warnOfFaults passes on the verdict of busbw report, because a fit takes a fault for a property of all nodes.
+func warnOfFaults(errs io.Writer, c *conclusion.Conclusion) {
+	const effect = ", so the predictions may not hold for healthy nodes"
+	switch {
+	case c.Failed():
+		reason := textfmt.SanitizeText(cmp.Or(c.Reason(), c.Behind))
+		warn(errs, []string{"--like: busbw report fails these results (" + reason + ")" + effect})
+	case c.Slow:
+		warn(errs, []string{"--like: busbw report finds something slow in these results" + effect})
+	}
 }
 
 // takeInputs adds the arguments that are no descriptions to --like, whose pattern a shell has expanded. It returns the others.

@@ -45,7 +45,7 @@ func TestPlanHasTheSameRowsInEveryFormat(t *testing.T) {
 			if _, _, err := planned(t, append(c.design, "--format", format, "--output", file)...); err != nil {
 				t.Fatal(err)
 			}
-			if stored, _, err := readMeasurements(io.Discard, []string{file}); err != nil || len(stored) != len(want) {
+			if stored, _, err := readMeasurements(io.Discard, []string{file}, nil); err != nil || len(stored) != len(want) {
 				t.Errorf("%v as %s: %d rows, expected %d; %v", c.design, format, len(stored), len(want), err)
 			}
 		}
