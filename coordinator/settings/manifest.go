@@ -8,7 +8,6 @@ import (
 
 	"busbw/coordinator/document"
 	"busbw/reports/base/lazyregexp"
-	"busbw/reports/base/textfmt"
 )
 
 var (
@@ -214,7 +213,7 @@ func (m *manifest) setVariable(name, value string, line int) {
 	}
 	if old, ok := m.env[name]; ok && old.value != value {
 		if isSetting(name) && !isUndecided(old.value+value) {
-			m.fail(line, "%s is given twice, as %q and %q", name, textfmt.Clean(old.value, maxName), textfmt.Clean(value, maxName))
+			m.fail(line, "%s", givenTwice(name, old.value, value))
 		}
 		value = m.undecided(cause{kind: unsupported, source: "two values of " + name}, old.value+" "+value)
 	}

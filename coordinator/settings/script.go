@@ -95,6 +95,7 @@ type reading struct {
 	lookup     func(string) (string, bool)
 	commands   []command
 	causes     []cause
+	causeIndex map[cause]int
 	assigned   map[string]int // the last line that assigned each setting
 	twice      error          // the first setting that got two values without export
 	notes      []string
@@ -108,7 +109,7 @@ type reading struct {
 }
 
 func newReading(lookup func(string) (string, bool)) *reading {
-	return &reading{lookup: lookup, assigned: map[string]int{}, noted: map[string]bool{}}
+	return &reading{lookup: lookup, causeIndex: map[cause]int{}, assigned: map[string]int{}, noted: map[string]bool{}}
 }
 
 var (
@@ -192,11 +193,20 @@ func (r *reading) failUnassigned(line int, name string) {
 	r.fail(line, "%s is not assigned: write NAME=VALUE without blanks", textfmt.Clean(name, maxName))
 }
 
+// excerpt returns a part of a script for a message. It redacts first, because a cut text no longer shows where a secret ends.
+func excerpt(text string) string { return textfmt.Clean(record.RedactText(text, nil), maxName) }
+
+// givenTwice describes a setting with two values.
+func givenTwice(name, first, second string) string {
+	shown := func(value string) string { return textfmt.Clean(record.RedactValue(name, value), maxName) }
+	return fmt.Sprintf("%s is given twice, as %q and %q", textfmt.Clean(name, maxName), shown(first), shown(second))
+}
+
 // note adds a remark, unless its subject has one.
 func (r *reading) note(line int, subject, remark string) {
 	if !r.noted[subject] && len(r.notes) < maxNotes {
 		r.noted[subject] = true
-		r.notes = append(r.notes, fmt.Sprintf("line %d: %s %s", line, textfmt.Clean(subject, maxName), remark))
+		r.notes = append(r.notes, fmt.Sprintf("line %d: %s %s", line, excerpt(subject), remark))
 	}
 }
 

@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
-
-	"busbw/reports/base/textfmt"
 )
 
 // call follows a simple command, with the assignments in front of it.
@@ -44,8 +42,7 @@ func (s *shell) call(c *syntax.CallExpr) outcome {
 func (s *shell) checkRepeated(name, value string) {
 	old, had := s.now.vars[name]
 	if had && s.twice == nil && isSetting(name) && !old.unset && old.value != value && !isUndecided(old.value+value) {
-		s.twice = fmt.Errorf("line %d: %s is given twice, as %q and %q", s.line, textfmt.Clean(name, maxName),
-			textfmt.Clean(old.value, maxName), textfmt.Clean(value, maxName))
+		s.twice = fmt.Errorf("line %d: %s", s.line, givenTwice(name, old.value, value))
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 
 	"busbw/reports/base/lazyregexp"
-	"busbw/reports/base/textfmt"
 )
 
 // Limits on the variables of a script.
@@ -205,10 +204,11 @@ func (s *shell) undecided(c cause, mayBe string) string {
 	if c.kind != onCondition && c.line == 0 { // the variable has the line, and equal placeholders let a loop settle
 		c.line = s.line
 	}
-	c.source, c.hides = textfmt.Clean(c.source, maxName), strings.Join(s.settingsNamedIn(mayBe), " ")
-	i := slices.Index(s.causes, c)
-	if i < 0 {
+	c.hides = strings.Join(s.settingsNamedIn(mayBe), " ")
+	i, ok := s.causeIndex[c]
+	if !ok {
 		i, s.causes = len(s.causes), append(s.causes, c)
+		s.causeIndex[c] = i
 	}
 	return placeholderMark + strconv.Itoa(i) + placeholderMark
 }
@@ -240,6 +240,7 @@ func (r *reading) settingsNamedIn(text string) (names []string) {
 // explain completes a sentence that begins with the name of an undecided variable.
 func (r *reading) explain(value string) string {
 	c := append(r.causesIn(value), cause{kind: unsupported, source: "a private character"})[0]
+	c.source = excerpt(c.source)
 	switch c.kind {
 	case onCondition:
 		return "depends on a condition that the file does not decide: keep only the branch that applies to your nodes"
