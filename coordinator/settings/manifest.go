@@ -108,10 +108,10 @@ func (m *manifest) scalar(node ast.Node) (text input, ok bool) {
 		return input{}, false
 	case *ast.LiteralNode:
 		first := m.lines.first + n.Start.Position.Line
-		return input{n.Value.Value, lineRange{first, first + strings.Count(n.Value.Value, "\n")}}, true
+		return input{text: n.Value.Value, lines: lineRange{first, first + strings.Count(n.Value.Value, "\n")}}, true
 	case ast.ScalarNode:
 		line := m.lines.first + n.GetToken().Position.Line - 1
-		return input{n.GetToken().Value, lineRange{line, line}}, true
+		return input{text: n.GetToken().Value, lines: lineRange{line, line}}, true
 	}
 	return input{}, false
 }

@@ -190,7 +190,7 @@ func (s *shell) dispatch(c invocation) outcome {
 			return s.either()
 		}
 	case "eval":
-		return s.runHere(input{strings.Join(args, " "), c.lines})
+		return s.runHere(input{text: strings.Join(args, " "), lines: c.lines})
 	case "source", ".":
 		if script := s.writtenFile(args); script != nil {
 			return s.runHere(*script)
@@ -208,6 +208,7 @@ func (s *shell) dispatch(c invocation) outcome {
 		return s.succeed()
 	}
 	s.readInto(name, args)
+	s.editInPlace(name, args)
 	if !s.print(name, args) {
 		s.runProgram(c)
 	}
@@ -219,7 +220,13 @@ func (s *shell) runHere(script input) outcome {
 	outer := s.lines
 	s.lines = script.lines
 	defer func() { s.lines = outer }()
-	return s.runText(script.text)
+	if len(script.arguments) == 0 {
+		return s.runText(script.text)
+	}
+	before := s.now
+	s.now = before.with(argumentsKey, variable{list: script.arguments})
+	o := s.runText(script.text)
+	return outcome{o.ok.restore(before, []string{argumentsKey}), o.failed.restore(before, []string{argumentsKey})}
 }
 
 // jump follows exit, return, break and continue.

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"busbw/reports/base/lazyregexp"
 )
 
 // A script may write its job with cat or echo, and then pass it to sbatch. These functions keep such texts in memory.
@@ -15,9 +17,9 @@ func (s *shell) redirectInput(redirects []*syntax.Redirect) {
 	for _, r := range redirects {
 		switch {
 		case r.Hdoc != nil:
-			s.stdin = &input{s.hereDocument(r), s.linesOf(r.Hdoc)}
+			s.stdin = &input{text: s.hereDocument(r), lines: s.linesOf(r.Hdoc)}
 		case r.Op == syntax.WordHdoc:
-			s.stdin = &input{s.literal(r.Word) + "\n", s.linesOf(r.Word)}
+			s.stdin = &input{text: s.literal(r.Word) + "\n", lines: s.linesOf(r.Word)}
 		case r.Op == syntax.RdrIn:
 			s.stdin = s.writtenFile([]string{s.literal(r.Word)})
 		}
@@ -34,11 +36,14 @@ func (s *shell) print(name string, args []string) bool {
 		if len(args) > 0 && args[0] == "-e" {
 			args = []string{strings.ReplaceAll(strings.Join(args[1:], " "), `\n`, "\n")}
 		}
-		s.stdout = &input{strings.Join(args, " ") + "\n", lineRange{s.line, s.line}}
+		s.stdout = &input{text: strings.Join(args, " ") + "\n", lines: lineRange{s.line, s.line}}
 	case "cat":
 		s.stdout = s.stdin
 		if len(args) > 0 {
 			s.stdout = s.writtenFile(args)
+		}
+		if s.stdout != nil { // further words are files, not arguments
+			s.stdout = &input{text: s.stdout.text, lines: s.stdout.lines}
 		}
 	case "tee":
 		s.stdout = s.stdin
@@ -60,6 +65,11 @@ func (s *shell) redirectOutput(st *syntax.Stmt, o outcome) outcome {
 			s.writeFile(s.literal(r.Word), *printed, r.Op == syntax.AppOut)
 			s.stdout = nil
 			return s.succeed()
+		}
+		if now := s.after(o); isStdout && now != nil {
+			s.now = now
+			name := s.literal(r.Word)
+			o = outcome{s.changeFile(o.ok, name), s.changeFile(o.failed, name)}
 		}
 	}
 	return o
@@ -86,11 +96,32 @@ func (s *shell) writeFile(name string, content input, appends bool) {
 	}
 }
 
-// writtenFile returns the first of the named files that the script has written, or nil.
+// changeFile makes the text of a file undecided, if the script has written it.
+func (s *shell) changeFile(st *state, name string) *state {
+	key := filePrefix + path.Clean(name)
+	if st == nil || st.vars[key].line == 0 {
+		return st
+	}
+	text := s.undecided(cause{kind: unsupported, source: "a change to " + name}, st.vars[key].value)
+	return st.with(key, variable{value: text + "\n", line: s.line, exported: true})
+}
+
+// editInPlace follows sed -i, with which scripts fill in a template.
+func (s *shell) editInPlace(name string, args []string) {
+	if path.Base(name) == "sed" && slices.ContainsFunc(args, inPlaceOption.MatchString) {
+		for _, a := range args {
+			s.now = s.changeFile(s.now, a)
+		}
+	}
+}
+
+var inPlaceOption = lazyregexp.New(`^(?:-[Enrsz]*i|--in-place)`)
+
+// writtenFile returns the first of the named files that the script has written, or nil. The words after it are its arguments.
 func (s *shell) writtenFile(names []string) *input {
-	for _, name := range names {
+	for i, name := range names {
 		if file, ok := s.now.vars[filePrefix+path.Clean(name)]; ok {
-			return &input{file.value, lineRange{file.line, file.line + strings.Count(file.value, "\n")}}
+			return &input{text: file.value, lines: lineRange{file.line, file.line + strings.Count(file.value, "\n")}, arguments: names[i+1:]}
 		}
 	}
 	return nil

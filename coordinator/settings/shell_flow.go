@@ -42,8 +42,9 @@ type lineRange struct{ first, last int }
 
 // An input is a text that may be run as a script.
 type input struct {
-	text  string
-	lines lineRange
+	text      string
+	lines     lineRange
+	arguments []string
 }
 
 // A frame is a call of a function.

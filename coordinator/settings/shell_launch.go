@@ -54,8 +54,8 @@ func (s *shell) runProgram(c invocation) {
 	}
 	child := newShell(s.reading, l.env, script.lines)
 	child.onLauncher = s.onLauncher || hasSettings || slices.ContainsFunc(c.words, launcherName.MatchString)
-	if len(l.arguments) > 0 {
-		child.now = child.now.with(argumentsKey, variable{list: l.arguments[1:]})
+	if len(l.arguments) > 0 || len(script.arguments) > 0 {
+		child.now = child.now.with(argumentsKey, variable{list: append([]string{}, script.arguments...)})
 	}
 	found := len(s.commands)
 	end := child.runScript(script.text)
@@ -74,7 +74,7 @@ func (s *shell) runProgram(c invocation) {
 // scriptOf returns the shell script that a command runs, or nil if the file does not contain one.
 func (s *shell) scriptOf(c invocation, l *launch) *input {
 	if l.script != nil {
-		return &input{*l.script, c.lines}
+		return &input{text: *l.script, lines: c.lines, arguments: l.arguments[min(1, len(l.arguments)):]} // the first is $0
 	}
 	for i, word := range c.words {
 		if shellName.MatchString(word) || submitter.MatchString(word) {
@@ -85,6 +85,7 @@ func (s *shell) scriptOf(c invocation, l *launch) *input {
 			return script
 		}
 		if script := s.writtenFile(c.words[i : i+1]); script != nil && shellShebang.MatchString(script.text) {
+			script.arguments = c.words[i+1:]
 			return script
 		}
 	}
