@@ -65,7 +65,7 @@ func (s *shell) valueOf(a *syntax.Assign) variable {
 		list = append(list, old.value)
 	}
 	for _, e := range a.Array.Elems {
-		list = append(list, s.fields([]*syntax.Word{e.Value})...)
+		list = append(list, s.listItems([]*syntax.Word{e.Value})...)
 	}
 	return variable{list: list}
 }
@@ -197,6 +197,9 @@ func (s *shell) dispatch(c invocation) outcome {
 		}
 		s.noteUnread(s.line, "source")
 		return s.either()
+	case "cd":
+		s.set("PWD", variable{value: s.undecided(cause{kind: fromCommand, source: name}, "")})
+		return s.either()
 	case "module", "ml":
 		s.noteUnread(s.line, "module")
 		return s.either()
@@ -258,15 +261,17 @@ func (s *shell) changeVariables(name string, args []string) bool {
 	switch {
 	case name == "unset", name == "unsetenv":
 		for _, a := range args {
-			if args[0] == "-f" {
-				a = functionPrefix + a
+			switch {
+			case args[0] == "-f":
+				s.store(functionPrefix+a, variable{unset: true})
+			case isUndecided(a):
+				s.unsetComputed(a)
+			default:
+				s.store(a, variable{unset: true})
 			}
-			s.store(a, variable{unset: true})
 		}
 	case name == "setenv" && len(args) > 0: // csh
 		s.store(args[0], variable{value: strings.Join(args[1:], " "), exported: true})
-	case name == "cd":
-		s.set("PWD", variable{value: s.undecided(cause{kind: fromCommand, source: name}, "")})
 	case name == "set":
 		s.setOptions(args)
 	case name == "shift":
@@ -287,6 +292,20 @@ func (s *shell) changeVariables(name string, args []string) bool {
 		return false
 	}
 	return true
+}
+
+// unsetComputed follows unset with a name that is undecided, as in unset ${!NCCL_*}. It may remove the settings
+// whose prefix it mentions. Scripts also clear other families in this way, such as Slurm's.
+func (s *shell) unsetComputed(word string) {
+	s.note(s.line, "unset", "has a computed name: busbw keeps the variables of its own environment")
+	for _, c := range s.causesIn(word) {
+		word += " " + c.source
+	}
+	for name, v := range s.now.vars {
+		if prefix, _, _ := strings.Cut(name, "_"); isSetting(name) && !v.unset && strings.Contains(strings.ToUpper(word), prefix) {
+			s.set(name, variable{value: s.undecided(cause{kind: unsupported, source: "unset with a computed name"}, "")})
+		}
+	}
 }
 
 // setOptions follows set -a, set -e and set -- ARGUMENTS.

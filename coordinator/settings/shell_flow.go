@@ -322,9 +322,9 @@ func (s *shell) runFor(c *syntax.ForClause) outcome {
 	if !ok {
 		return s.runCounted(c.Loop.(*syntax.CStyleLoop), c.Do)
 	}
-	items, line := s.fields(iter.Items), s.line
+	items, line := s.listItems(iter.Items), s.line
 	all := strings.Join(items, " ")
-	if !iter.InPos.IsValid() || c.Select || len(items) > maxIterations || isUndecided(all) || strings.ContainsAny(all, "*?") {
+	if !iter.InPos.IsValid() || c.Select || len(items) > maxIterations || isUndecided(all) {
 		item := s.undecided(append(s.causesIn(all), cause{kind: unsupported, source: "a loop"})[0], all)
 		return s.repeat(c.Do, func() outcome {
 			before := s.now

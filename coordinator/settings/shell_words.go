@@ -123,6 +123,18 @@ func (s *shell) fields(words []*syntax.Word) []string {
 	return fields
 }
 
+// listItems expands the words of an array or a loop. A pattern of file names is undecided, since the job runs on other
+// machines. An assignment or a text with blanks is taken to match no file.
+func (s *shell) listItems(words []*syntax.Word) []string {
+	items := s.fields(words)
+	for i, item := range items {
+		if strings.ContainsAny(item, "*?[") && !strings.ContainsAny(item, "= ") && !isUndecided(item) {
+			items[i] = s.undecided(cause{kind: unsupported, source: item}, "")
+		}
+	}
+	return items
+}
+
 // hereDocument returns the text that a redirection such as <<EOF provides.
 func (s *shell) hereDocument(r *syntax.Redirect) string {
 	if r.Hdoc == nil {
