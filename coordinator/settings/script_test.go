@@ -89,6 +89,37 @@ func TestScripts(t *testing.T) {
 		// a command in a here-document
 		"read -r -d '' c <<E\nexport @A=1 \\\n&& python a.py\nE\nsrun bash -c \"$c\"": "j map[@A:1]",
 		"read -r a b <<E\n1 2\nE\n@A=$a srun a":                                       "line 4: @A depends on read",
+		// the arguments of a script that the file writes
+		"cat >j <<'E'\n@A=${1:-2} srun a\nE\nsbatch -N 2 j 3":               "j map[@A:3]",
+		"cat >j <<'E'\n#!/bin/sh\n@A=${1:-2} srun a\nE\nsrun ./j 3":         "j map[@A:3]",
+		"cat >j <<'E'\nexport @A=${1:-2}\nE\nset -- 4\n. j 3\n@B=$1 srun a": "j map[@A:3 @B:4]",
+		// a file that changes in an unknown way
+		"echo export @A=1 >e\nsed -i s/1/2/ e\n. e\nsrun a":           "line 2: @A depends on a change to e",
+		"echo '@A=1 srun a' >j\nprintf 'b\\n' >j\nsbatch j":           "line 2: @A depends on a change to j",
+		"echo export @A=1 >e\n{ echo unset @A; } >>e\n. e\nsrun a":    "line 2: @A depends on a change to e",
+		"echo export @A=1 >e\nsed s/1/2/ e >f 2>&1\n. e\nsrun a >log": "j map[@A:1]",
+		// unset with computed names
+		"export @A=1\nunset ${!@*}\n@B=2 srun a":                            "line 2: @A depends on unset",
+		"export @A=1\nfor v in $(env | grep ^@); do unset $v; done\nsrun a": "line 2: @A depends on a condition",
+		"unset ${!@*}\nexport @A=1\nunset ${!SLURM_*}\nsrun a":              "j map[@A:1]",
+		// patterns of file names
+		"d=(/sys/class/infiniband/*)\n@A=${d[0]##*/} srun a": "line 2: @A depends on /sys/class/infiniband/*",
+		"for d in ib[0-9]; do @A=$d srun a; done":            "line 1: @A depends on ib[0-9]",
+		"o=(-x @A=ib* -w n[1-2])\nmpirun \"${o[@]}\" a":      "j map[@A:ib*]",
+		// expansions that the library gets wrong
+		"d=(0 1)\nexport @A=\"${d[*]/#/mlx5_}\"": "line 2: @A depends on ${d[*]/#/mlx5_}",
+		"export @A=mlx5_{0,1}":                   "line 1: @A depends on mlx5_{0,1}",
+		"export @A='{0,1}' @B={0}":               "j map[@A:{0,1} @B:{0}]",
+		// arithmetic
+		"let \"a = 2 * 3\" b='a + 1'\nexport @A=$b":      "j map[@A:7]",
+		"a=8*1024\nexport @A=$((a))":                     "line 2: @A depends on $((a))",
+		"a=4M\nexport @A=$(($a * 2))":                    "line 2: @A depends on $(($a * 2))",
+		"a=4M b=0x10\nexport @A=$((${a%M} * b))":         "j map[@A:64]",
+		"declare -i a=1\na+=2\nexport @A=$a":             "line 3: @A depends on declare -i",
+		"declare -u a\na=ring\nexport @A=$a":             "line 3: @A depends on declare -u",
+		"f() { local -i a; a=2; @A=$a; }\nf\na=x\n@B=$a": "j map[@A:2 @B:x]",
+		// the job's directories are on other machines
+		"export @A=1\nif cd /a; then export @A=2; fi": "line 2: @A depends on a condition",
 		// not an assignment
 		"@A=1\n@B = 2":               "line 2: @B is not assigned",
 		"@A=1\n@B 2":                 "line 2: @B is not assigned",
@@ -149,6 +180,22 @@ func TestUnreadSettingsAreNoted(t *testing.T) {
 		if _, notes, err := firstVariant([]byte(text), emptyEnv); !strings.Contains(fmt.Sprint(notes), want) ||
 			want == "other files" && len(notes) != 1 {
 			t.Errorf("%q: %q, %v", text, notes, err)
+		}
+	}
+}
+
+func TestMessagesAboutAScriptHoldNoSecret(t *testing.T) {
+	for _, text := range []string{
+		"export NCCL_A=$(curl https://me:planted@host)",
+		"export NCCL_A=$(curl https://me:planted" + strings.Repeat("0", maxName) + "@host)",
+		"export $(curl https://host/?sig=planted)",
+		"mpirun --mca mca_base_env_list \"HF_TOKEN=$HF_TOKEN;NCCL_A=1\" a",
+		"FI_AUTH_KEY=planted\nFI_AUTH_KEY=planted2",
+		"env:\n- {name: FI_AUTH_KEY, value: planted}\n- {name: FI_AUTH_KEY, value: planted2}",
+	} {
+		_, notes, err := firstVariant([]byte(text), func(name string) (string, bool) { return "planted", name == "HF_TOKEN" })
+		if got := fmt.Sprint(notes, err); strings.Contains(got, "planted") || !strings.Contains(got, "(redacted)") {
+			t.Errorf("%q: %s", text, got)
 		}
 	}
 }

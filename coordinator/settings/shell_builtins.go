@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -54,7 +55,7 @@ func (s *shell) valueOf(a *syntax.Assign) variable {
 	}
 	hasKeys := a.Array != nil && slices.ContainsFunc(a.Array.Elems, func(e *syntax.ArrayElem) bool { return e.Index != nil })
 	switch {
-	case a.Index != nil || hasKeys || a.Array == nil && old.list != nil:
+	case a.Index != nil || hasKeys || a.Array == nil && old.list != nil || old.attributes != "":
 		source := sourceOf(a)
 		return variable{value: s.undecided(cause{kind: unsupported, source: source}, old.text()+" "+source)}
 	case a.Array == nil:
@@ -83,7 +84,11 @@ func (s *shell) declare(c *syntax.DeclClause) outcome {
 	var options []string
 	for _, a := range c.Args {
 		if a.Name != nil {
-			all = append(all, declaration{a.Name.Value, s.valueOf(a), !a.Naked})
+			v := s.valueOf(a)
+			if hasBraces(a.Value) { // unlike in a plain assignment, only the last word remains
+				v.value = s.unsupported(a.Value)
+			}
+			all = append(all, declaration{a.Name.Value, v, !a.Naked})
 			continue
 		}
 		for _, word := range s.fields([]*syntax.Word{a.Value}) {
@@ -110,9 +115,7 @@ func (s *shell) declare(c *syntax.DeclClause) outcome {
 }
 
 func (s *shell) applyDeclaration(builtin string, options []string, d declaration) {
-	has := func(letters string) bool {
-		return slices.ContainsFunc(options, func(o string) bool { return o[0] == '-' && strings.ContainsAny(o, letters) })
-	}
+	has := func(letters string) bool { return hasOption(options, letters) }
 	if has("fFp") || !syntax.ValidName(d.name) {
 		return
 	}
@@ -121,13 +124,17 @@ func (s *shell) applyDeclaration(builtin string, options []string, d declaration
 	old, known := s.get(d.name)
 	isNewLocal := isLocal && s.shadow(d.name)
 	v := d.value
-	switch _, err := strconv.Atoi(v.value); {
-	case d.hasValue && !isExport && (has("nlu") || has("i") && err != nil):
-		v.value = s.undecided(cause{kind: unsupported, source: builtin + " " + strings.Join(options, " ")}, v.value)
+	if isNewLocal {
+		old.attributes = ""
+	}
+	if !isExport {
+		old.attributes = cmp.Or(attributesIn(options), old.attributes)
+	}
+	switch {
 	case d.hasValue:
 	case isNewLocal:
 		v.unset = true
-	case !known && isSetting(d.name):
+	case !known && (isSetting(d.name) || old.attributes != ""):
 		v.unset = true // and exported once it has a value
 	case !known:
 		return
@@ -139,6 +146,20 @@ func (s *shell) applyDeclaration(builtin string, options []string, d declaration
 		v.exported, v.partly = false, false
 	}
 	s.store(d.name, v)
+}
+
+// attributesIn returns the letters of those options of declare that change the values assigned later.
+func attributesIn(options []string) (letters string) {
+	for _, letter := range "ilnu" {
+		if hasOption(options, string(letter)) {
+			letters += string(letter)
+		}
+	}
+	return letters
+}
+
+func hasOption(options []string, letters string) bool {
+	return slices.ContainsFunc(options, func(o string) bool { return o[0] == '-' && strings.ContainsAny(o, letters) })
 }
 
 // shadow keeps a variable until the function returns. It reports false if the name is local already.

@@ -227,7 +227,7 @@ func (s *shell) runCommand(command syntax.Command) outcome {
 		return s.decide(s.isNonzero(c.X))
 	case *syntax.LetClause:
 		for _, x := range c.Exprs {
-			s.isNonzero(x)
+			s.let(x)
 		}
 	case *syntax.TimeClause:
 		if c.Stmt != nil {

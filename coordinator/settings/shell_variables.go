@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,13 +21,14 @@ const (
 
 // A variable is what a script assigned to a name. Its texts may contain placeholders for undecided parts.
 type variable struct {
-	value    string
-	list     []string       // of an array; otherwise nil
-	bodies   []*syntax.Stmt // of a function; several if it depends on a condition
-	line     int
-	exported bool
-	unset    bool
-	partly   bool // exported on some paths only
+	value      string
+	list       []string       // of an array; otherwise nil
+	bodies     []*syntax.Stmt // of a function; several if it depends on a condition
+	line       int
+	exported   bool
+	unset      bool
+	partly     bool   // exported on some paths only
+	attributes string // from declare, such as "i"
 }
 
 func (v variable) text() string { return v.value + strings.Join(v.list, " ") }
@@ -118,7 +120,12 @@ func (s *shell) set(name string, v variable) {
 }
 
 // withExport returns v as the successor of old. It is exported if old was, if the command exports it, or after set -a.
+// It is undecided if the attributes of old may change it.
 func (s *shell) withExport(v, old variable, exports bool) variable {
+	v.attributes = old.attributes
+	if _, err := strconv.Atoi(v.value); v.attributes != "" && !v.unset && (v.attributes != "i" || err != nil) {
+		v.value, v.list = s.undecided(cause{kind: unsupported, source: "declare -" + v.attributes}, v.text()), nil
+	}
 	all := s.now.vars[exportAllKey].value
 	isCertain := exports || all == optionOn || old.exported && !old.partly
 	v.exported = isCertain || old.exported || isUndecided(all)
@@ -157,7 +164,7 @@ func (s *shell) merge(a, b *state) *state {
 		if inA == inB && x.equal(y) {
 			continue
 		}
-		v := variable{line: max(x.line, y.line), exported: x.exported || y.exported}
+		v := variable{line: max(x.line, y.line), exported: x.exported || y.exported, attributes: cmp.Or(x.attributes, y.attributes)}
 		v.partly = x.partly || y.partly || x.exported != y.exported
 		if x.bodies != nil || y.bodies != nil {
 			isKnown := func(body *syntax.Stmt) bool { return slices.Contains(x.bodies, body) }

@@ -28,6 +28,7 @@ type environ struct {
 type probe struct {
 	source    string
 	defaulted []string // the variables that are taken as unset if they are unknown
+	operands  []string // the variables that must be numbers: package expand takes any other text for 0
 	undecided string   // a placeholder, or ""
 }
 
@@ -47,7 +48,7 @@ func (e environ) Get(name string) expand.Variable {
 	case isUndecided(text):
 		e.probe.undecided = placeholder.FindString(text)
 		return expand.Variable{}
-	case len(text) > maxTransformed:
+	case len(text) > maxTransformed, slices.Contains(e.probe.operands, name) && !integer.MatchString(text):
 		e.probe.undecided = e.undecided(cause{kind: unsupported, source: e.probe.source}, text)
 		return expand.Variable{}
 	}
@@ -100,7 +101,12 @@ func (s *shell) literal(w *syntax.Word) string {
 	return text
 }
 
-var escape = lazyregexp.New(`\\(.)`)
+var (
+	escape  = lazyregexp.New(`\\(.)`)
+	integer = lazyregexp.New(`^\s*[-+]?(?:\d*|0[xX][[:xdigit:]]+)\s*$`)
+	// anchoredReplacement matches ${X/#a/b} and ${X/%a/b}, in which package expand takes the anchor literally.
+	anchoredReplacement = lazyregexp.New(`\$\{\w+(?:\[[^]]*\])?/[#%]`)
+)
 
 func hasEscape(part syntax.WordPart) bool {
 	lit, ok := part.(*syntax.Lit)
@@ -233,6 +239,7 @@ func (s *shell) compute(part syntax.WordPart) string {
 	p := &probe{source: sourceOf(part)}
 	replacements := 0
 	syntax.Walk(part, func(n syntax.Node) bool {
+		p.addOperands(n)
 		if e, ok := n.(*syntax.ParamExp); ok {
 			if hasOperator(e, syntax.DefaultUnset, syntax.DefaultUnsetOrNull) ||
 				hasOperator(e, syntax.AlternateUnset, syntax.AlternateUnsetOrNull) && !s.isInput(e.Param.Value) {
@@ -244,7 +251,7 @@ func (s *shell) compute(part syntax.WordPart) string {
 		}
 		return true
 	})
-	if replacements > 1 || len(p.source) > maxTransformed || isUndecided(p.source) {
+	if replacements > 1 || len(p.source) > maxTransformed || isUndecided(p.source) || anchoredReplacement.MatchString(p.source) {
 		return s.unsupported(part)
 	}
 	config := &expand.Config{Env: environ{s, p}, CmdSubst: func(_ io.Writer, c *syntax.CmdSubst) error {
@@ -259,6 +266,55 @@ func (s *shell) compute(part syntax.WordPart) string {
 		return s.unsupported(part)
 	}
 	return value
+}
+
+// addOperands records the variables that a node of arithmetic uses as numbers.
+func (p *probe) addOperands(n syntax.Node) {
+	var operands []syntax.ArithmExpr
+	switch x := n.(type) {
+	case *syntax.ArithmExp:
+		operands = append(operands, x.X)
+	case *syntax.ParenArithm:
+		operands = append(operands, x.X)
+	case *syntax.UnaryArithm:
+		operands = append(operands, x.X)
+	case *syntax.BinaryArithm:
+		operands = append(operands, x.Y)
+		if target, ok := x.X.(*syntax.Word); ok && x.Op == syntax.Assgn { // its old value is not used
+			p.defaulted = append(p.defaulted, target.Lit())
+		} else {
+			operands = append(operands, x.X)
+		}
+	}
+	for _, x := range operands {
+		if w, ok := x.(*syntax.Word); ok {
+			p.operands = append(p.operands, strings.Trim(sourceOf(w), `"${}`))
+		}
+	}
+}
+
+// let follows an argument of let. The parser leaves the arithmetic in quotes as text.
+func (s *shell) let(x syntax.ArithmExpr) {
+	text := strings.NewReplacer(`"`, "", "'", "").Replace(sourceOf(&syntax.ArithmExp{X: x}))
+	w, err := syntax.NewParser().Document(strings.NewReader(text))
+	if err != nil {
+		s.fail(s.line, "busbw cannot follow this let: write NAME=$((EXPRESSION))")
+		return
+	}
+	s.resolveWord(w)
+}
+
+// hasBraces reports whether a shell expands a word such as mlx5_{0,1} into several.
+func hasBraces(w *syntax.Word) bool {
+	if w == nil {
+		return false
+	}
+	split := *w // SplitBraces replaces the parts
+	syntax.SplitBraces(&split)
+	return slices.ContainsFunc(split.Parts, func(part syntax.WordPart) bool {
+		_, ok := part.(*syntax.BraceExp)
+		return ok
+	})
 }
 
 // unsupported returns a placeholder for syntax that busbw does not evaluate.
