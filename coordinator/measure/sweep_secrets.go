@@ -34,7 +34,9 @@ func replaceInherited(variants []settings.Variant, replace func(name, value stri
 // RestoreSecrets fills in the redacted values that environ has.
 func (m *Manifest) RestoreSecrets(environ map[string]string) {
 	m.Variants = replaceInherited(m.Variants, func(name, stored string) string {
-		if value := environ[name]; value != "" && record.RedactValue(name, value) == stored {
+		value := environ[name]
+		// An older release may have redacted less.
+		if value != "" && record.IsRedacted(stored) && record.RedactValue(name, value) == record.RedactValue(name, stored) {
 			return value
 		}
 		return stored

@@ -24,6 +24,13 @@ var (
 	urlUser = lazyregexp.New(`(://)\S+@|(^|[\s='"])[\w.%-]+:[^\s/]\S*@`)
 	// urlQuery matches the query and fragment of a URL. Each service has its own name for the token in them.
 	urlQuery = lazyregexp.New(`(://[^\s?#]*[?#])\S+`)
+	// urlPath matches a URL with a host, up to the end of its path. Of a file's URL, it matches only the scheme.
+	urlPath = lazyregexp.New(`file://|://[^\s/?#'"<>]+/[^\s?#'"<>]+`)
+	// pathToken matches what no word in a path looks like: ID:SECRET, or too many letters and digits in a row.
+	pathToken = lazyregexp.New(`\d:\w|[A-Za-z0-9]{20}`)
+	// longName matches enough letters and digits to be a token, unless they are plainWords.
+	longName   = lazyregexp.New(`[A-Za-z0-9]{8,}`)
+	plainWords = lazyregexp.New(`^(?:(?:[A-Z]?[a-z]{2,})+|[A-Z]+)$`)
 )
 
 // homeDirectory matches the name of a user in a path.
@@ -39,8 +46,21 @@ func redactURLs(text string) string {
 	}
 	if strings.Contains(text, "://") {
 		text = urlQuery.ReplaceAllString(text, "${1}"+Redacted)
+		text = urlPath.ReplaceAllStringFunc(text, redactPath)
 	}
 	return text
+}
+
+// redactPath removes the whole path from a match of urlPath if a part of it may be a token, as in a webhook.
+// A path of words and short numbers, such as that of a manual, stays.
+func redactPath(url string) string {
+	_, rest, _ := strings.Cut(url, "://")
+	_, path, _ := strings.Cut(rest, "/")
+	isToken := func(name []string) bool { return !plainWords.MatchString(name[0]) }
+	if pathToken.MatchString(path) || slices.ContainsFunc(longName.FindAllStringSubmatch(path, -1), isToken) {
+		return strings.TrimSuffix(url, path) + Redacted
+	}
+	return url
 }
 
 // RedactText returns text without the credentials in URLs, and without the values of secret variables: those that it

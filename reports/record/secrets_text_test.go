@@ -40,6 +40,38 @@ func TestRedactText(t *testing.T) {
 	}
 }
 
+func TestATokenInThePathOfAURLIsRedacted(t *testing.T) {
+	for host, path := range map[string]string{
+		"https://hooks.slack.com/":      "services/T000/B000/XXXXXXXXXXXXXXXXXXXXXXXX",
+		"https://discord.com/":          "api/webhooks/123456789012345678/aB-c_d",
+		"https://a.webhook.office.com/": "webhookb2/0a1b2c3d-0a1b-0a1b-0a1b-0a1b2c3d4e5f/IncomingWebhook",
+		"https://api.telegram.org/":     "bot123:abc/sendMessage",
+		"http://[::1]:8080/":            "ping/qZxWvKpLmn",
+		"tgram://bot/":                  "a1b2c3d4",
+	} {
+		url, want := host+path, host+Redacted
+		if got := RedactValue("FI_HOOK", url); got != want || !HoldsSecret("FI_HOOK", url) {
+			t.Errorf("the value %s became %s", url, got)
+		}
+		for _, form := range []string{"curl '%s' failed", `{"hook":"%s","n":1}`, "file:///a,%s\nnext", "%s?(redacted)"} {
+			text, want := strings.Replace(form, "%s", url, 1), strings.Replace(form, "%s", want, 1)
+			if got := RedactText(text, nil); got != want || RedactText(got, nil) != want {
+				t.Errorf("%q became %q, expected %q", text, got, want)
+			}
+		}
+	}
+	for _, url := range []string{
+		"file:///scratch/job12345678/store", "file://nfs/job12345678", "unix:///run/0a1b2c3d4e.sock", "http://collector:4318/v1/metrics",
+		"https://docs.nvidia.com/deeplearning/nccl/user-guide/docs/troubleshooting.html", "https://github.com/NVIDIA/nccl/issues/1676",
+		"https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/efa-start.html", "https://example.org/blob/main/CHANGELOG.md:",
+		"docker://nvcr.io/nvidia/pytorch:24.01-py3",
+	} {
+		if HoldsSecret("FI_URL", url) || RedactText(url, nil) != url {
+			t.Errorf("%s became %s", url, RedactText(url, nil))
+		}
+	}
+}
+
 // No part of a secret value is left, although only the text shows where it ends.
 func FuzzRedactText(f *testing.F) {
 	f.Add(`se\cr"et<`)
