@@ -97,6 +97,26 @@ func TestTheHistoryOfAMapHidesNoDeadLink(t *testing.T) {
 	}
 }
 
+// An extra cell in the first row must not shift the columns, as the names of the rows do in other tables.
+func TestAMapWithALongFirstRowIsRefused(t *testing.T) {
+	for _, extra := range []string{",", ",note", ",two,notes"} {
+		for _, rows := range []int{1, 8} {
+			typed := strings.Replace(writeEditedMap(t, ""), ".\n", "."+extra+"\n", rows)
+			if err := os.WriteFile(cableMap, []byte(typed), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			const want = "line 2 has more cells than the header"
+			_, err := mapNodes(t, func(int, int) int { return 0 })
+			if stored, _ := os.ReadFile(cableMap); err == nil || !strings.Contains(err.Error(), want) || string(stored) != typed {
+				t.Errorf("%q in %d rows: %v; the map is\n%s", extra, rows, err, stored)
+			}
+			if leaves, err := measure.ReadLeaves(cableMap); leaves["n3"] != "leaf" && !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%q in %d rows, as --leaves: %v, %v", extra, rows, leaves, err)
+			}
+		}
+	}
+}
+
 func TestAMapWithAStrayLineIsNotReplaced(t *testing.T) {
 	for _, line := range []string{
 		"spare,,,,,,,,,DAC,1 m,SN9\n", strings.TrimSpace(editedMapRow(4, 0)) + ",more\n", "ask the vendor\n",

@@ -100,19 +100,18 @@ func trimFraction(s string) string { return strings.TrimSuffix(s, ".0") }
 // their leaf switches.
 func IsMap(text []byte) bool {
 	tables, _ := textio.Tables(text) // none after an error
-	for _, t := range tables {
-		names := sliceutil.Map(t.Columns, func(c string) string { return strings.ToLower(strings.TrimSpace(c)) })
-		if sliceutil.All([]string{"node", "device", "leaf", "leaf port"}, func(c string) bool { return slices.Contains(names, c) }) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(tables, func(t textio.Table) bool { return hasColumns(t.Columns, "node", "device", "leaf", "leaf port") })
+}
+
+func hasColumns(header []string, wanted ...string) bool {
+	names := sliceutil.Map(header, func(c string) string { return strings.ToLower(strings.TrimSpace(c)) })
+	return sliceutil.All(wanted, func(c string) bool { return slices.Contains(names, c) })
 }
 
 // ParseCSV parses a map that WriteCSV wrote. Its columns may be in any order.
 func ParseCSV(text []byte, name string) (File, error) {
 	tables, err := textio.Tables(text)
-	if err != nil {
+	if err = cmp.Or(err, checkFirstRow(tables)); err != nil {
 		return File{}, fmt.Errorf("%s: %w", name, err)
 	}
 	f := File{name: name}
@@ -137,6 +136,29 @@ func isComment(line string) bool { return strings.HasPrefix(strings.TrimSpace(li
 
 func hasText(r textio.Row) bool {
 	return strings.ContainsFunc(strings.Join(r.Cells, ""), func(c rune) bool { return unicode.IsLetter(c) || unicode.IsDigit(c) })
+}
+
+// checkFirstRow refuses extra cells in the row below the header. They shift the columns, or hide the header.
+func checkFirstRow(tables []textio.Table) error {
+	var rows []textio.Row
+	for _, t := range tables {
+		if t.IsShifted {
+			return textio.LongRowError(t.Rows[0].Line)
+		}
+		for _, line := range t.Above {
+			if !isComment(line.Cells[0]) {
+				rows = append(rows, textio.Row{Line: line.Line, Cells: t.Cells(line.Cells[0])})
+			}
+		}
+		rows = append(rows, t.Rows...)
+	}
+	for i := 1; i < len(rows); i++ {
+		names := rows[i-1].Cells
+		if len(rows[i].Cells) > len(names) && hasColumns(names, "node", "leaf") {
+			return textio.LongRowError(rows[i].Line)
+		}
+	}
+	return nil
 }
 
 func (f *File) addTable(t *textio.Table) error {

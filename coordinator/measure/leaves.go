@@ -32,6 +32,9 @@ func ReadLeaves(name string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--leaves %s: %w", name, err)
 	}
+	if i := slices.IndexFunc(tables, func(t textio.Table) bool { return t.IsShifted }); i >= 0 {
+		return nil, fmt.Errorf("--leaves %s %w", name, textio.LongRowError(tables[i].Rows[0].Line))
+	}
 	rows := leafRows(tables)
 	node, leaf, first := 0, 1, 0
 	for i, r := range rows {

@@ -1,6 +1,7 @@
 package textio
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"unicode"
@@ -15,6 +16,7 @@ type Table struct {
 	Columns   []string // names; "" for an unnamed column
 	Units     []string // of each column, if a row below the header gives them; otherwise nil
 	HasHeader bool     // the text has a header; otherwise only "time" and "index" columns are named
+	IsShifted bool     // the first row has one cell more than the header, so the first column is taken to have no name
 	IsMatrix  bool     // it is a matrix: rows and columns have the same names, and a cell is from row to column
 	Rows      []Row    // each has one cell per column, "" if missing
 }
@@ -77,6 +79,11 @@ func Tables(text []byte) ([]Table, error) {
 
 // Column returns the index of the first column whose name satisfies is, or -1.
 func (t *Table) Column(is func(name string) bool) int { return slices.IndexFunc(t.Columns, is) }
+
+// LongRowError is for tables without names of rows, in which nothing shows which cell of a row is the extra one.
+func LongRowError(line int) error {
+	return fmt.Errorf("line %d has more cells than the header: remove the extra cells, or name their columns", line)
+}
 
 // headerWidth returns the number of columns if row i is a header, and otherwise 0. The row after a header has
 // numbers, or begins with one of the column names.
@@ -200,7 +207,8 @@ func (f Form) isMatrixHeader(rows []row, i int) bool {
 // setHeader takes the column names from a row.
 func (t *Table) setHeader(r row, width int) {
 	t.HasHeader = true
-	if len(r.Cells) < width {
+	t.IsShifted = len(r.Cells) < width
+	if t.IsShifted {
 		t.Columns = append(t.Columns, "")
 	}
 	t.Columns = append(t.Columns, r.Cells...)
