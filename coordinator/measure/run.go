@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
+	"busbw/reports/store"
 )
 
 // RunOptions configure busbw run.
@@ -59,7 +61,7 @@ type Outcome struct {
 func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 	id := NewID()
 	file, err := openResults(id, o.Output, o.Resume)
-	if errors.Is(err, fs.ErrExist) && !errors.Is(err, atomicfile.ErrLocked) {
+	if errors.Is(err, fs.ErrExist) && !errors.Is(err, atomicfile.ErrLocked) && isResumable(o.Output) {
 		return out, fmt.Errorf("%w, or continue its run with --resume %s", err, textfmt.ShellQuote(o.Output))
 	}
 	if err != nil {
@@ -118,6 +120,17 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		out.Results[n-1].Profile = o.StoredProfile
 	}
 	return out, err
+}
+
+// isResumable reports whether a file holds a run that --resume accepts.
+func isResumable(path string) bool {
+	f, err := os.Open(path) // store.ReadFile would take "-" for standard input
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	stored, _, err := store.Read(f, path)
+	return err == nil && checkResumable(path, stored) == nil
 }
 
 // beginTable gives the table the plan, and the results that are not measured again. It returns nil if there is no table to fill.

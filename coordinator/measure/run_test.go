@@ -215,6 +215,25 @@ func TestRunProbesForStragglers(t *testing.T) {
 	}
 }
 
+func TestOnlyARunThatCanBeResumedSuggestsIt(t *testing.T) {
+	simulate(t, "existing output", func(t *testing.T) {
+		sim, o := newCluster(t, 2, 1), newRunOptions(t, 1)
+		if _, err := Run(t.Context(), setupOn(sim, t.Output()), o); err != nil {
+			t.Fatal(err)
+		}
+		own, _ := os.ReadFile(o.Output)
+		for text, want := range map[string]bool{string(own): true, "notes\n": false, "{\"a\":1}\n": false, "": false} {
+			if err := os.WriteFile(o.Output, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			_, err := Run(t.Context(), setupOn(sim, t.Output()), o)
+			if !errors.Is(err, fs.ErrExist) || strings.Contains(err.Error(), "--resume") != want {
+				t.Errorf("%.20q: %v", text, err)
+			}
+		}
+	})
+}
+
 func TestRunResume(t *testing.T) {
 	for _, c := range []struct {
 		name    string
