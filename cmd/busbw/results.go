@@ -45,7 +45,12 @@ files of other programs.`,
   busbw results prune --keep 20 --dry-run
   busbw results prune --older 720h
   busbw results archive                      # compress plain files with zstd`,
-		Args: noArgs,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if err := noArgs(cmd, args); err != nil {
+				return usageError{fmt.Errorf("%w; to list the results, run busbw results", err)}
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return listResults(cmd.OutOrStdout(), format, resultDirs(cmd)...)
 		},

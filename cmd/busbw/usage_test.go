@@ -100,6 +100,7 @@ func TestDidYouMean(t *testing.T) {
 	for args, want := range map[string]string{
 		"runn":                  "did you mean busbw run?",
 		"results shwo x":        "did you mean busbw results show?",
+		"results list":          "to list the results, run busbw results",
 		"help results list":     `unknown command "list"`,
 		"xyzzy":                 `unknown command "xyzzy"; busbw --help`,
 		"run --secretfile key":  "did you mean --secret-file?",
