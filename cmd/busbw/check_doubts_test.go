@@ -64,6 +64,9 @@ func TestCheckExitsWithZeroOnlyIfItJudged(t *testing.T) {
 		"nothing else is there":   {denied, exitFail},
 		"the job did not connect": {jobLines("1I NCCL version 2.27.5"), exitFail},
 		"a fault":                 {savedPort + savedXid, exitFound},
+		"a harmless message":      {"could not read /sys/0/max_link_speed, ignoring\n", exitFail},
+		"words of a channel":      {"look for via NET/IB/0/GDRDMA\n", exitFail},
+		"words of a decision":     {"look for GPU Direct RDMA Enabled for HCA 0\n", exitFail},
 	} {
 		cmd := checkCommand()
 		cmd.SetArgs([]string{"--from", "-"})

@@ -334,7 +334,7 @@ func checkers(matrices nvidia.Matrices, job *logs.Job) []checker {
 		{matchingLines, []string{" dev "}, ib.CheckRoutes, routeOutput},
 		{matchingLines, []string{"/dev/shm", "-blocks", "Mounted on"}, logs.CheckShm, shmOutput},
 		{matchingLines, []string{"peer", "GPU Direct", "via NET/", "GDRDMA", "DMABUF", "DMA-BUF", "dma-buf", "NCCL version",
-			"use_cuda", "Using network", "NET/IB : Using"}, logs.CheckGPUDirect, noKind},
+			"use_cuda", "Using network", "NET/IB : Using"}, job.CheckGPUDirect, noKind},
 		{wholeSection, []string{"llocate MR"}, logs.CheckGPURegistration, noKind},
 		{wholeSection, []string{"locked", "ulimit", "emlock", "MEMLOCK", "ibv_", "llocate MR"}, job.CheckMemlock, memlockOutput},
 		{matchingLines, []string{"async", "NCCL_", "value:", "Using network"}, job.CheckEvents, noKind},

@@ -219,7 +219,7 @@ var causes = []*Cause{
 		lazyregexp.New(`(?:The governor "|scaling_governor[:=\s]\s*)(powersave|ondemand|conservative|schedutil)`),
 		"the governor changes the CPU frequency",
 		"run cpupower frequency-set -g performance, also at boot"),
-	cause(findingid.TopologyFile, record.Pass, lazyregexp.New(`could not read \S*/(max_link_(?:speed|width)), ignoring`),
+	cause(findingid.TopologyFile, record.NA, lazyregexp.New(`could not read \S*/(max_link_(?:speed|width)), ignoring`),
 		"a virtual machine does not show its PCIe links; this is harmless", ""),
 }
 

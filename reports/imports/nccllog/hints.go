@@ -37,7 +37,7 @@ func (l *Log) parseHint(line []byte, number int) {
 			l.addHint(h)
 		}
 	}
-	if d, ok := Diagnose(text); ok && d.Verdict != record.Pass {
+	if d, ok := Diagnose(text); ok && d.Verdict != record.Pass && d.Verdict != record.NA {
 		l.addHint(hint{Quote: quote(line, number), cause: d.Cause})
 	}
 }

@@ -28,7 +28,7 @@ var (
 )
 
 // CheckGPUDirect checks what logs and module lists show about GPUDirect RDMA.
-func CheckGPUDirect(s section.Section) []record.Finding {
+func (j *Job) CheckGPUDirect(s section.Section) []record.Finding {
 	lines := append([]string{s.Heading}, s.Lines...)
 	nccl := nccllog.ParseGPUDirect(lines)
 	disabled := nccl.Disabled()
@@ -40,7 +40,8 @@ func CheckGPUDirect(s section.Section) []record.Finding {
 	if nccl.DMABuf {
 		d.DMABuf = &yes
 	}
-	searched, recognized := false, d.Used || d.Staged || len(disabled) > 0
+	// Outside a log, NCCL's words may be a quotation, and nothing would judge how far their job got.
+	searched, recognized := false, d.Used && j.hasLog || d.Staged || len(disabled) > 0
 	for _, l := range lines {
 		switch {
 		case peermemModule.MatchString(l), lsmodRemark.MatchString(l):
