@@ -31,15 +31,16 @@ func writeLog(t *testing.T, text string) string {
 	return name
 }
 
-// importLog returns the standard output of busbw import, and whether its exit status is 3.
+// importLog returns the standard output of busbw import, and whether its exit status is 3. Only a log without a table may have no verdict.
 func importLog(t *testing.T, text, format, output string) (stdout string, found bool) {
 	t.Helper()
 	var out bytes.Buffer
 	err := importFiles(&out, io.Discard, []string{writeLog(t, text)}, format, output, nil)
-	if err != nil && !errors.Is(err, errFound) {
+	found = errors.Is(err, errFound)
+	if err != nil && !found && (!isConcluded(err) || strings.Contains(text, " float ")) {
 		t.Fatal(err)
 	}
-	return out.String(), err != nil
+	return out.String(), found
 }
 
 func TestImportReportsAgreeWithExitStatus(t *testing.T) {
@@ -51,7 +52,8 @@ func TestImportReportsAgreeWithExitStatus(t *testing.T) {
 		"ended by error":  {logHeader + logRow + logNVLS, "FAIL", "restart the fabric manager"},
 		"wrong data":      {logHeader + logRow + "# Out of bounds values : 2 FAILED\n", "FAIL", "wrong data"},
 		"below a minimum": {logHeader + logRow + "# Out of bounds values : 0 OK\n# Avg bus bandwidth : 10 FAILED\n", "FAIL", "less than 0.9"},
-		"only a warning":  {logPrefix + "NCCL WARN something new\n", "WARN", "something new"},
+		"only a warning":  {logPrefix + "NCCL WARN something new\n", "INCOMPLETE", "something new"},
+		"and a test":      {logPrefix + "NCCL WARN something new\n" + logPassed, "WARN", "something new"},
 		"slow setting":    {logPrefix + "NCCL INFO NCCL_IB_DISABLE set by environment to 1\n" + logPassed, "WARN", "RDMA is not used"},
 	} {
 		failed := c.verdict == "FAIL"

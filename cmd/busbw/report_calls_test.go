@@ -147,3 +147,10 @@ func TestWorkloadBesideResults(t *testing.T) {
 		t.Errorf("%+v, %q, %v", got, warnings, err)
 	}
 }
+
+func TestAWarningAloneIsNoPass(t *testing.T) {
+	const warning = "gpu000:4100:4100 [0] a.cc:1 NCCL WARN something odd\n"
+	if _, out, _, status := reportOfLogs(t, "table", warning); status != exitFail || !strings.Contains(out, "something odd") {
+		t.Errorf("exit %d, expected %d and the warning in\n%s", status, exitFail, out)
+	}
+}

@@ -227,6 +227,9 @@ func (e *Ends) Conclude(results []record.Result) conclusion.Conclusion {
 	for _, gap := range e.Gaps(measured) {
 		c.AddUnjudged(gap)
 	}
+	if len(e.empty) > 0 && len(e.empty) == e.texts { // warnings alone are no evidence
+		c.MarkIncomplete("no test has a result; for the status of each node, use busbw check --from")
+	}
 	if !e.bad && c.Note == "" {
 		c.AddNote(e.irregular)
 	}
