@@ -8,15 +8,9 @@ import (
 	"busbw/reports/compare"
 	"busbw/reports/imports"
 	"busbw/reports/imports/nccllog"
+	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 )
-
-// failedLaunch returns the record that stands for a log that failed before it showed a test.
-func failedLaunch(name, failure string) record.Result {
-	return record.Result{
-		Run: name, Op: record.UnknownOp, Source: record.ImportedSource, Error: failure, Stated: &record.Stated{Cut: true, Crash: failure},
-	}
-}
 
 func failureOf(text *imports.Text, results []record.Result) string {
 	var ends imports.Ends
@@ -29,7 +23,7 @@ func failureOf(text *imports.Text, results []record.Result) string {
 func Storable(records []record.Result, text *imports.Text) []record.Result {
 	records = slices.Clone(records)
 	if failure := failureOf(text, nil); text.Records == 0 && failure != "" {
-		records = append(records, failedLaunch(text.Name, failure))
+		records = append(records, parser.FailedLaunch(text.Name, failure))
 	}
 	text.Annotate(records)
 	return records
@@ -56,7 +50,7 @@ func readLaunches(path string, skip []fs.FileInfo) (*Set, error) {
 		results, failure := f.Results()
 		lacksRanks := slices.ContainsFunc(results, func(r record.Result) bool { return r.Ranks == 0 && r.Error == "" })
 		if failure != "" && (len(results) == 0 || f.isListedLog() && lacksRanks) {
-			results = []record.Result{failedLaunch(f.Path, failure)}
+			results = []record.Result{parser.FailedLaunch(f.Path, failure)}
 		}
 		if path == "-" {
 			for i := range results {

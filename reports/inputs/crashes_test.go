@@ -91,11 +91,11 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 		"the time limit at the end":   {wholeLog + timeLimit, false},
 		"no log":                      {"measured after the upgrade\n", false},
 	} {
-		// In one file, the crashes before and after the first test count as one. One crash more than the baseline's is allowed.
+		// One crash more than the baseline's is allowed.
 		for _, n := range []struct {
 			before, after int
 			exceeds       bool
-		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 4, false}, {2, 2, false}, {1, 10, true}} {
+		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 3, false}, {2, 2, false}, {1, 10, true}} {
 			for _, oneFile := range []bool{false, true} {
 				sides := []compare.Input{readLogs(t, among(launch.log, n.before), oneFile), readLogs(t, among(launch.log, n.after), oneFile)}
 				c, err := compare.Compare(sides, compare.CompareOptions{})
@@ -129,6 +129,38 @@ func TestNoLaunchReachesItsHeader(t *testing.T) {
 		_, err = compare.Compare([]compare.Input{bad, bad}, compare.CompareOptions{})
 		if !errors.Is(err, compare.ErrNothingInCommon) || errors.Is(err, compare.ErrLost) {
 			t.Errorf("in both, one file %t: %v", oneFile, err)
+		}
+	}
+}
+
+func TestACrashBeforeATestIsALaunchOfItsOwn(t *testing.T) {
+	const command = "$ mpirun ./all_reduce_perf -b 1M -e 2M -f 2\n"
+	for log, want := range map[string][]bool{ // whether each launch crashed
+		segfault + wholeLog:                                          {true, false},
+		segfault + wholeLog + segfault:                               {true, true},
+		segfault + cutLog + segfault:                                 {true, true},
+		command + wholeLog + command + segfault + command + wholeLog: {false, true, false},
+		segfault + logHeader:                                         {true}, // standard error may overtake the output
+		segfault + cutLog:                                            {true},
+		timeLimit + wholeLog:                                         {false},
+	} {
+		path := filepath.Join(t.TempDir(), "job.log")
+		if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		set, err := Read([]string{path}, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		results, _ := set.Files[0].Results()
+		var got []bool
+		for i, r := range results {
+			if i == 0 || r.Run != results[i-1].Run {
+				got = append(got, r.Stated.Crash != "")
+			}
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("crashed: %v, expected %v of\n%s", got, want, log)
 		}
 	}
 }

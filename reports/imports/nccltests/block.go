@@ -32,6 +32,7 @@ type block struct {
 	skippedRows   int    // rows that could not be parsed
 	held          int    // rows and lines that count against the sink's limit
 	err           string // from "# error: ..."
+	earlierCrash  string // a fatal error that came while no test was open
 	unfinished    bool   // from busbw's "# incomplete: ..."
 	isFollowed    bool   // the next test of the same process has ended the block
 	cmd           command
@@ -124,6 +125,10 @@ func (s *Reader) openBlock() *block {
 			s.block.cmd.env = s.commandEnv
 		}
 		s.version, s.spare = map[string]string{}, nil
+		if s.openBlocks == 0 && !s.failures.cancelled {
+			s.block.earlierCrash, s.failures.fatal = s.failures.fatal, ""
+		}
+		s.openBlocks++
 	}
 	return s.block
 }
@@ -213,7 +218,9 @@ func (s *Reader) Finish() {
 		return
 	}
 	s.block = nil
+	s.openBlocks--
 	defer s.release(blk)
+	s.resolveEarlierCrash(blk)
 	if !blk.hasOutput() {
 		return
 	}

@@ -17,6 +17,8 @@ import (
 // TooLow is the reason why a run with TestRun.Low failed.
 const TooLow = "the average busbw is less than 0.9 × NCCL_TESTS_MIN_BW"
 
+const noRows = "no rows; first error: "
+
 const hung = "header but no rows: the first collective never finished, or the job was killed"
 
 // resolveState determines how the run ended, and why.
@@ -44,7 +46,7 @@ func (w *testRun) resolveState(s *Reader, blk *block, run *runRows) {
 	case run.average != nil:
 		w.State = parser.Summary
 	case failure != "" && !s.failures.cancelled: // a cancellation before the first row only ends a hang
-		w.State, w.Error = parser.Failed, "no rows; first error: "+failure // a finding has its cause
+		w.State, w.Error = parser.Failed, noRows+failure // a finding has its cause
 	case blk.truncated:
 		w.State = parser.NoSummary
 		w.Notes = append(w.Notes, "no complete row")
@@ -112,4 +114,21 @@ func (w *testRun) resolveCrash(f *failures, failure string) {
 	case w.State == parser.Complete && !w.Failed: // after wrong data, the launcher only repeats the exit status
 		w.crash = f.fatal
 	}
+}
+
+// resolveEarlierCrash emits the crash before a block as a launch of its own, if the block's test ran and shows how it ended. Otherwise
+// the crash may be that test's, because standard error can overtake the output.
+func (s *Reader) resolveEarlierCrash(blk *block) {
+	f := &s.failures
+	if blk.earlierCrash == "" {
+		return
+	}
+	if len(blk.rows) == 0 || !blk.closed() && f.fatal == "" {
+		f.fatal = blk.earlierCrash
+		return
+	}
+	f.first = f.fatal
+	r := parser.FailedLaunch(s.NextRunName(), noRows+blk.earlierCrash)
+	s.Emit(blk.line, &r)
+	s.AddRun(parser.TestRun{Run: r.Run, Tool: NCCLTool, Line: blk.line, Groups: 1, Beside: 1, State: parser.Failed, Error: r.Error})
 }

@@ -38,6 +38,7 @@ type Job struct {
 	LineIsForeign bool // another program wrote this line to a system log, so its errors do not count
 
 	failures   failures
+	openBlocks int       // of all processes
 	lastRanks  []device  // of the last test
 	began      time.Time // of the test, if known
 	script     textio.Settings

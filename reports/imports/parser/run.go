@@ -78,6 +78,13 @@ func (w *TestRun) Fail(state, cause, remedy string) {
 	}
 }
 
+// FailedLaunch returns the record that stands for a launch that failed before it showed a test.
+func FailedLaunch(name, failure string) record.Result {
+	return record.Result{
+		Run: name, Op: record.UnknownOp, Source: record.ImportedSource, Error: failure, Stated: &record.Stated{Cut: true, Crash: failure},
+	}
+}
+
 // Notef adds a note.
 func (w *TestRun) Notef(format string, args ...any) {
 	w.Notes = append(w.Notes, fmt.Sprintf(format, args...))
