@@ -105,9 +105,9 @@ func (l *Log) parseTuner(message []byte, number int) {
 		return
 	}
 	if m := tunerNamed.FindSubmatch(message); m != nil {
-		l.tunerAsked = quote(m[1], number)
+		l.tunerAsked = quote(cutWrapper(m[1]), number)
 	} else if m := tunerLoaded.FindSubmatch(message); m != nil {
-		l.tuner = quote(slices.Concat(m[1:]...), number)
+		l.tuner = quote(cutWrapper(slices.Concat(m[1:]...)), number)
 		l.job.tuner = l.tuner.Text
 		l.noteSetup(ncclpath.Tuner, l.tuner.Text)
 	} else if tunerAbsent.Match(message) {

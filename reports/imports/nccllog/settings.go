@@ -28,8 +28,17 @@ func parseSetting(message []byte) (name, value string, ok bool) {
 	if len(words) == 0 || len(words[len(words)-1]) > maxName {
 		return "", "", false
 	}
-	value = strings.TrimRight(strings.TrimSpace(string(after[:min(len(after), maxValue)])), ".")
+	value = strings.TrimRight(strings.TrimSpace(string(cutWrapper(after[:min(len(after), maxValue)]))), ".")
 	return string(words[len(words)-1]), value, true
+}
+
+// cutWrapper removes what follows a value at the end of a line: the rest of a JSON or Python string, or Ray's count of repetitions.
+func cutWrapper(value []byte) []byte {
+	if end := bytes.IndexAny(value, `\"'`); end >= 0 {
+		value = value[:end]
+	}
+	value, _, _ = bytes.Cut(value, []byte(" [repeated "))
+	return value
 }
 
 // Setting is the value of an NCCL variable.
