@@ -24,6 +24,7 @@ type trainingJob struct {
 	restarts          int  // of all communicators, within the same processes
 	seesOneGPU        bool // each process has its own CUDA_VISIBLE_DEVICES
 	logsOnlyFirstRank bool // of each host
+	lacksIDs          bool // as in old releases of NCCL
 }
 
 // logs returns the text of each file.
@@ -48,8 +49,12 @@ func (j trainingJob) logs() map[string]string {
 			for i, g := range groups {
 				comm := fmt.Sprintf("comm 0x%d", i+1)
 				fmt.Fprintf(&b, "%s%s rank %d nRanks %d nNodes %d localRanks 1 localRank 0 MNNVL 0\n", head, comm, g.rank, g.ranks, g.nodes)
-				fmt.Fprintf(&b, "%sncclCommInitRankConfig %s rank %d nranks %d cudaDev %d nvmlDev %d busId 1 commId 0x%d%d%d - Init COMPLETE\n",
-					head, comm, g.rank, g.ranks, device, gpu, j.id, round, g.number)
+				id := fmt.Sprintf("commId 0x%d%d%d ", j.id, round, g.number)
+				if j.lacksIDs {
+					id = ""
+				}
+				fmt.Fprintf(&b, "%sncclCommInitRankConfig %s rank %d nranks %d cudaDev %d nvmlDev %d busId %[6]d000 %s- Init COMPLETE\n",
+					head, comm, g.rank, g.ranks, device, gpu, id)
 				fmt.Fprintf(&b, "%sAllReduce: opCount 0 sendbuff 0x1 recvbuff 0x2 count 1024 datatype 7 op 0 root 0 %s [nranks=%d] stream 0x3\n",
 					head, comm, g.ranks)
 			}
@@ -119,5 +124,21 @@ func TestTwoJobsDoNotHideAFailure(t *testing.T) {
 	}
 	if _, _, err := ReadWorkload([]string{dir}); !errors.Is(err, nccllog.ErrSeveralJobs) {
 		t.Error(err)
+	}
+}
+
+func TestCallsOfJobsWithoutIDs(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(1, 2))
+	for range 30 {
+		a := randomTrainingJob(rnd, "a", 1)
+		a.lacksIDs = true
+		if table, _, err := ReadWorkload([]string{saveLogs(t, false, a)}); err != nil || len(table) == 0 {
+			t.Errorf("%+v: %d cases, %v", a, len(table), err)
+		}
+		again := a
+		again.name, again.id = "b", 2
+		if _, _, err := ReadWorkload([]string{saveLogs(t, false, a, again)}); !errors.Is(err, nccllog.ErrSeveralJobs) {
+			t.Errorf("%+v twice: %v", a, err)
+		}
 	}
 }

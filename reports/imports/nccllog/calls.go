@@ -57,9 +57,9 @@ func (c *Calls) Parse(line []byte) {
 		switch name := m.word(); {
 		case string(name) == "comm":
 			c.parseShape(head, m)
-			c.parseInit(head, m)
-		case bytes.HasPrefix(name, []byte("ncclComm")) && m.skip("comm "): // newer releases name the function first
-			c.parseInit(head, m)
+			c.parseInit(head, message)
+		case bytes.HasPrefix(name, []byte("ncclComm")):
+			c.parseInit(head, message)
 		case m.skip("opCount "):
 			c.parseCall(head, bytes.TrimSuffix(name, []byte(":")), m)
 		}
@@ -83,20 +83,12 @@ func (c *Calls) parseShape(head []byte, m fields) {
 	}
 }
 
-// parseInit parses the rest of "comm 0x55d0 rank 0 nranks 16 … commId 0x47dc - Init COMPLETE". A communicator that was split may have no
-// id, but its parent links the same processes.
-func (c *Calls) parseInit(head []byte, m fields) {
-	comm := m.word()
-	at := place{rank: m.number("rank "), ranks: m.number("nranks ")}
-	own, _, _ := bytes.Cut(m.rest, []byte(afterDevice))
-	_, m.rest, _ = bytes.Cut(own, []byte(" commId "))
-	id := m.word()
-	hasID := len(id) <= maxName && string(id) != "0x0" && bytes.Contains(m.rest, []byte("- Init ")) // so the id is whole
-	if !hasID || at.rank < 0 || at.ranks <= max(at.rank, 1) {
-		return
-	}
-	if process, _ := c.setKey(head, comm); process > 0 {
-		c.Processes.add(string(c.key[:process]), at, string(id))
+// parseInit notes the process of a message that initializes a communicator.
+func (c *Calls) parseInit(head, message []byte) {
+	if in, ok := parseInitMessage(message); ok {
+		if process, _ := c.setKey(head, []byte(in.comm)); process > 0 {
+			c.Processes.add(string(c.key[:process]), in)
+		}
 	}
 }
 

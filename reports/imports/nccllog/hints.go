@@ -23,7 +23,6 @@ func (l *Log) parseHint(line []byte, number int) {
 	}
 	if bytes.Contains(line, []byte(initComplete)) {
 		l.initialized = true
-		l.noteCommunicatorID(line)
 		return
 	}
 	if l.skipHints {

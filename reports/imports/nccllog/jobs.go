@@ -18,18 +18,26 @@ type Part struct {
 	Failed, HasTest bool
 
 	hosts         hostSetups
-	version       string   // of NCCL, which old releases print without a host
-	communicators []string // the ids of those that it initialized
+	version       string    // of NCCL, which old releases print without a host
+	communicators []string  // the ids of those that it initialized
+	members       []*member // the processes of the text
 	initialized   bool
 	isWhole       bool // the text has all hosts of the job
 }
 
-// noteCommunicatorID reads "comm 0x1 rank 0 nranks 2 … commId 0x47dc - Init COMPLETE". All ranks print the same id, since NCCL 2.18.
-func (l *Log) noteCommunicatorID(line []byte) {
-	_, rest, ok := bytes.Cut(line, []byte(" commId "))
-	id, _, _ := bytes.Cut(rest, []byte(" "))
-	if ok && len(l.communicators) < maxKept && len(id) < maxQuote && !slices.Contains(l.communicators, string(id)) {
-		l.communicators = append(l.communicators, string(id))
+// noteInit reads a message that may be an [initMessage]. An id counts only after "Init COMPLETE": that of a job which fails to start
+// is not known to be the same in all releases, and differing releases are a cause to look for.
+func (l *Log) noteInit(message, process []byte) {
+	in, ok := parseInitMessage(message)
+	if !ok {
+		return
+	}
+	isNew := in.id != "" && len(l.communicators) < maxKept && !slices.Contains(l.communicators, in.id)
+	if isNew && bytes.Contains(message, []byte(initComplete)) {
+		l.communicators = append(l.communicators, in.id)
+	}
+	if len(process) > 0 && len(process) < maxQuote {
+		l.members.merge(member{name: string(process), initMessage: in})
 	}
 }
 
@@ -38,7 +46,7 @@ func (l *Log) Parts(name string, failed, singleNode bool) []Part {
 	return sliceutil.Map(append(slices.Clip(l.earlierSetups), l.job.setups), func(hosts hostSetups) Part {
 		return Part{
 			Name: name, Failed: failed, HasTest: len(l.tests) > 0, hosts: hosts, version: l.Version, communicators: l.communicators,
-			initialized: l.initialized, isWhole: len(hosts) > 1 || singleNode || l.nodes == 1,
+			members: l.members.all, initialized: l.initialized, isWhole: len(hosts) > 1 || singleNode || l.nodes == 1,
 		}
 	})
 }
@@ -69,7 +77,7 @@ func merge(into, from ncclpath.Setup) {
 func least(a, b string) string { return min(cmp.Or(a, b), cmp.Or(b, a)) }
 
 // Jobs joins the parts that belong together, in any order. Parts that share a communicator do. So do those that show none,
-// and these also belong to the only other job, unless that has one of their hosts.
+// and these also belong to the only other job, unless that has one of their hosts. Their ranks may refute either.
 func Jobs(parts []Part) (jobs []Part) {
 	shown := sliceutil.Filter(parts, func(p Part) bool { return len(p.hosts) > 0 })
 	tests := sliceutil.Count(shown, func(p Part) bool { return p.HasTest && !p.isWhole })
@@ -90,14 +98,64 @@ func Jobs(parts []Part) (jobs []Part) {
 	if len(unknown) == 0 {
 		return append(jobs, known...)
 	}
+	if areOfSeveralJobs(unknown) {
+		return slices.Concat(jobs, known, separate(unknown))
+	}
 	rest := join(unknown)
 	isOnNewHosts := func(p Part) bool {
 		return !slices.ContainsFunc(rest.Hosts(), func(host string) bool { return p.hosts[host] != nil })
 	}
-	if len(known) == 1 && !known[0].isWhole && isOnNewHosts(known[0]) {
+	if len(known) == 1 && !known[0].isWhole && isOnNewHosts(known[0]) && !areOfSeveralJobs([]Part{known[0], rest}) {
 		return append(jobs, join([]Part{known[0], rest}))
 	}
 	return append(append(jobs, known...), rest)
+}
+
+// areOfSeveralJobs reports whether processes of different parts make the same claim, or each have a single communicator, of different
+// sizes. Within a part that shows nothing, because a job may have restarted.
+func areOfSeveralJobs(parts []Part) bool {
+	claimants, sizes := map[claim]string{}, map[int64]bool{} // of the earlier parts
+	for _, p := range parts {
+		for _, m := range p.members {
+			isTaken := func(c claim) bool { return claimants[c] != "" && claimants[c] != m.name }
+			if slices.ContainsFunc(m.claims(), isTaken) {
+				return true
+			}
+		}
+		for _, m := range p.members {
+			for _, c := range m.claims() {
+				claimants[c] = m.name
+			}
+		}
+		if len(p.members) > 0 && sliceutil.All(p.members, func(m *member) bool { return !m.hasSeveral }) {
+			sizes[p.ranks()] = true
+		}
+	}
+	return len(sizes) > 1
+}
+
+// ranks returns the size of the largest communicator, or 0.
+func (p Part) ranks() (n int64) {
+	for _, m := range p.members {
+		n = max(n, m.ranks)
+	}
+	return n
+}
+
+// separate joins the parts of several jobs by their number of ranks. Where that does not tell the jobs apart, each part stays alone,
+// and does not count as started, because another part of its job may have failed.
+func separate(parts []Part) (jobs []Part) {
+	for _, group := range sliceutil.GroupBy(parts, Part.ranks) {
+		if group[0].ranks() > 0 && !areOfSeveralJobs(group) {
+			jobs = append(jobs, join(group))
+			continue
+		}
+		for _, p := range group {
+			p.initialized = false
+			jobs = append(jobs, p)
+		}
+	}
+	return jobs
 }
 
 // byCommunicator groups the parts that share a communicator, directly or through others.
@@ -135,6 +193,7 @@ func join(parts []Part) Part {
 		}
 		job.Name, job.version = least(job.Name, p.Name), least(job.version, p.version)
 		job.HasTest, job.initialized, job.isWhole = job.HasTest || p.HasTest, job.initialized && p.initialized, job.isWhole && p.isWhole
+		job.members = append(job.members, p.members...)
 		for host, setup := range p.hosts {
 			if job.hosts[host] == nil {
 				job.hosts[host] = ncclpath.Setup{}

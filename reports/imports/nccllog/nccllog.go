@@ -48,6 +48,7 @@ type Log struct {
 	earlierNetworks   map[string]string // see networkDifferences
 	earlierSetups     []hostSetups      // of the jobs before the current one
 	communicators     []string          // the ids of the first ones
+	members           Processes         // without their links
 	tests             []ncclpath.Test   // distinct
 
 	job                        job
@@ -130,6 +131,7 @@ func (l *Log) Parse(line []byte, number int) (rest []byte) {
 			break
 		}
 		l.followProcess(own, message, origin.Process, number)
+		l.noteInit(message, origin.Process)
 		if !l.parseInfo(message, number) {
 			l.parseHint(own, number)
 		}

@@ -1,8 +1,10 @@
 package nccllog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 
 	"busbw/reports/base/textfmt"
 )
@@ -16,7 +18,7 @@ const maxLinks = 1 << 19
 // Processes tells the processes of one job from those of another. The zero value is ready to use.
 //
 // Processes that share a communicator's id belong to one job, also through others. Two that are not linked like that belong to different
-// jobs if they have the same rank in their largest communicators.
+// jobs if they make the same [claim].
 type Processes struct {
 	all     []*member
 	byName  map[string]*member
@@ -26,9 +28,63 @@ type Processes struct {
 
 // A member is a process.
 type member struct {
-	name, file string // name is "host:pid"
+	name, file  string  // name is "host:pid"
+	initMessage         // of its largest communicator
+	hasID       bool    // any of its communicators has one
+	hasSeveral  bool    // communicators
+	linked      *member // toward the one that stands for its job; nil in that one
+}
+
+// An initMessage is what a process logs before and after it initializes a communicator.
+type initMessage struct {
 	place
-	linked *member // toward the one that stands for its job; nil in that one
+	comm  string // its address in the process
+	busID string // of the GPU; may be empty
+	id    string // the same for all ranks; empty in old releases, and perhaps after a split
+}
+
+// parseInitMessage parses "comm 0x55d0 rank 0 nranks 16 … busId 1b000 commId 0x47dc - Init COMPLETE", or "- Init START".
+func parseInitMessage(message []byte) (in initMessage, ok bool) {
+	m := fields{rest: message}
+	if bytes.HasPrefix(message, []byte("ncclComm")) { // newer releases name the function first
+		m.word()
+	}
+	comm := m.value("comm ")
+	in.place = place{rank: m.number("rank "), ranks: m.number("nranks ")}
+	own, _, _ := bytes.Cut(m.rest, []byte(afterDevice))
+	own, _, isWhole := bytes.Cut(own, []byte("- Init "))
+	if !isWhole || len(own) > maxQuote || len(comm) > maxName || in.rank < 0 || in.ranks <= max(in.rank, 1) {
+		return in, false
+	}
+	valueOf := func(key string) string {
+		_, m.rest, _ = bytes.Cut(own, []byte(key))
+		return string(m.word())
+	}
+	in.comm, in.busID = string(comm), valueOf(" busId ")
+	if id := valueOf(" commId "); id != "0x0" {
+		in.id = id
+	}
+	return in, true
+}
+
+// A claim is a rank in a largest communicator that only one process of a job can have. The rank alone is none, because a job may have
+// only groups, each with its own rank 0.
+type claim struct {
+	rank        int64
+	byID        bool   // ids would link the process to the rest of its job
+	host, busID string // the process has the rank on this GPU; without either or byID, it has no other communicator
+}
+
+// claims returns those of a process. It leaves out the one that needs ids.
+func (m *member) claims() (all []claim) {
+	if m.busID != "" {
+		host, _, _ := strings.Cut(m.name, ":")
+		all = append(all, claim{rank: m.rank, host: host, busID: m.busID})
+	}
+	if !m.hasSeveral {
+		all = append(all, claim{rank: m.rank})
+	}
+	return all
 }
 
 // A place is a process's part in a communicator.
@@ -50,27 +106,29 @@ func (m *member) job() *member {
 }
 
 // add notes the place of a process in a communicator.
-func (p *Processes) add(name string, at place, id string) {
-	if m := p.member(name, "", at); m != nil {
-		p.link(m, id)
+func (p *Processes) add(name string, in initMessage) {
+	if m := p.merge(member{name: name, initMessage: in, hasID: in.id != ""}); m != nil && in.id != "" {
+		p.link(m, in.id)
 	}
 }
 
-// member returns a process, or nil if there is no more room.
-func (p *Processes) member(name, file string, at place) *member {
+// merge adds what is known of a process, without its links. It returns that process, or nil if there is no more room.
+func (p *Processes) merge(more member) *member {
 	if p.isShort = p.isShort || len(p.all)+len(p.byID) >= maxLinks; p.isShort {
 		return nil
 	}
 	if p.byName == nil {
 		p.byName, p.byID = map[string]*member{}, map[string]*member{}
 	}
-	m := p.byName[name]
+	m := p.byName[more.name]
 	if m == nil {
-		m = &member{name: name, file: file}
-		p.byName[name], p.all = m, append(p.all, m)
+		m = &member{name: more.name, file: more.file, initMessage: more.initMessage}
+		p.byName[m.name], p.all = m, append(p.all, m)
 	}
-	if at.replaces(m.place) {
-		m.place = at
+	m.hasID = m.hasID || more.hasID
+	m.hasSeveral = m.hasSeveral || more.hasSeveral || m.comm != more.comm || m.place != more.place
+	if more.replaces(m.place) {
+		m.initMessage = more.initMessage
 	}
 	return m
 }
@@ -94,7 +152,8 @@ func (p *Processes) Take(file string, other *Processes) {
 	defer func() { *other = Processes{} }()
 	p.isShort = p.isShort || other.isShort
 	for _, m := range other.all {
-		if p.member(m.name, file, m.place) == nil {
+		m.file = file
+		if p.merge(*m) == nil {
 			return
 		}
 	}
@@ -111,14 +170,20 @@ func (p *Processes) CheckOneJob() error {
 	if p.isShort {
 		return nil
 	}
-	taken := map[int64]*member{} // by rank
+	taken := map[claim]*member{}
 	for _, m := range p.all {
-		first := taken[m.rank]
-		if first == nil {
-			taken[m.rank] = m
-		} else if first.job() != m.job() {
-			return fmt.Errorf("%w: the processes %s and %s are both rank %d, and share no communicator; %s",
-				ErrSeveralJobs, textfmt.Printable(first.name), textfmt.Printable(m.name), m.rank, p.locateJobs(first, m))
+		claims := m.claims()
+		if m.hasID {
+			claims = append(claims, claim{rank: m.rank, byID: true})
+		}
+		for _, c := range claims {
+			first := taken[c]
+			if first == nil {
+				taken[c] = m
+			} else if first.job() != m.job() {
+				return fmt.Errorf("%w: the processes %s and %s are both rank %d, and share no communicator; %s",
+					ErrSeveralJobs, textfmt.Printable(first.name), textfmt.Printable(m.name), m.rank, p.locateJobs(first, m))
+			}
 		}
 	}
 	return nil
