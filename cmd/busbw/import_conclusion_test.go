@@ -179,7 +179,11 @@ func TestImportSaysWhatOnlyCheckShows(t *testing.T) {
 	long := strings.Repeat(strings.Repeat(".", 1023)+"\n", capture.MaxBenchmarkBytes>>10)
 	for want, rest := range map[string]string{"": xids(8), "3 more findings": xids(11), "over 4 MiB": long} {
 		file := writeLog(t, allReduceLog(loggedH100, 480, "")+rest)
-		note := importedRows(t, file, "", nil, nil)["note"]
+		var status error
+		if rest != long {
+			status = errFound
+		}
+		note := importedRows(t, file, "", nil, status)["note"]
 		if !strings.Contains(note, want) || strings.HasSuffix(note, "busbw check --from "+file) != (want != "") {
 			t.Errorf("the note is %q, expected %q", note, want)
 		}
@@ -203,5 +207,15 @@ func TestASplitHasAShareIfItsGroupsSpanTheNodes(t *testing.T) {
 		if !strings.Contains(rows["next"], want) || strings.Contains(rows["note"], "40 %") != (want == "busbw accept") {
 			t.Errorf("%q, expected %q", rows, want)
 		}
+	}
+}
+
+func TestResultsDoNotExcuseAFaultOfTheNode(t *testing.T) {
+	for line, want := range map[string]error{
+		savedXid: errFound,
+		"[1.0] NVRM: Xid (PCI:0000:3b:00): 13, pid=1, Graphics Exception\n": nil, // a fault of a program
+		"max locked memory (kbytes, -l) 64\n":                               nil, // the ranks may have another limit
+	} {
+		importedRows(t, writeLog(t, allReduceLog(loggedH100, 480, "")+line), "", nil, want)
 	}
 }

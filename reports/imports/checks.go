@@ -33,8 +33,8 @@ func (t *Text) check(file string, checker Checker, job *Job) {
 	}
 }
 
-// addChecks adds the problems that busbw check --from finds in the same text, unless t has them. They become warnings if a
-// benchmark or a failed job decides the exit status. It adds only a few, failures first, and returns how many it has left out.
+// addChecks adds the problems that busbw check --from finds in the same text, unless t has them. If a benchmark or a failed job
+// decides the exit status, only hardware faults still fail. It adds only a few, failures first, and returns how many it has left out.
 func (t *Text) addChecks(found []record.Finding) (more int) {
 	const maxAdded = 8
 	t.ruleOutMemlock(found)
@@ -49,7 +49,7 @@ func (t *Text) addChecks(found []record.Finding) (more int) {
 	isDecided := t.Records > 0 || len(t.Runs) > 0 || t.Bad()
 	var added []record.Finding
 	for _, f := range slices.Concat(with(record.Fail), with(record.Warn)) {
-		if isDecided {
+		if isDecided && !isHardwareFault(f.ID) {
 			f.Verdict = record.Warn
 		}
 		f.Subject, f.Node, f.Evidence = strings.TrimPrefix(f.Node+": "+f.Subject, ": "), "", nil
@@ -69,6 +69,12 @@ func (t *Text) addChecks(found []record.Finding) (more int) {
 	}
 	t.Findings = append(t.Findings, added...)
 	return more
+}
+
+// isHardwareFault reports whether a failure with this id is one that a node's devices or kernel report. Results do not refute it.
+func isHardwareFault(id string) bool {
+	e := findingid.Of(id)
+	return e.Kind == findingid.Node && e.Basis == findingid.Reported && !e.Nature.Setting
 }
 
 // isWithinNodes reports whether t has only tests of NCCL that ran, each within one node, and so needed no RDMA.
