@@ -8,7 +8,7 @@
 //
 // docs/reference/inputs.md has the main column names and rules. In addition:
 //
-//   - A log without a result, or with wrong data, is a failed test. Zeros that fill at least half of an N×N table mean "not measured".
+//   - A log without a result, or with wrong data, is a failed test. Zeros that fill most of an N×N table leave their nodes unknown.
 //   - A node with a spreadsheet's error, such as #DIV/0!, is unknown. So is a node that an unused number of a row without a header
 //     would make slow, and one whose values differ by over 15 % for half of a port's repeated pairs.
 //   - Several bandwidth columns are days or rails if their names say so, and otherwise one table each. A column named baseline,

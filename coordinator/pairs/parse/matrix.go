@@ -82,7 +82,7 @@ func (p *textParser) addCells(d *draft, t *textio.Table, back bool) error {
 		columns[i+1] = n
 	}
 	d.Bandwidth = slices.Grow(d.Bandwidth, min(pairs.MaxSamples-len(d.Bandwidth), len(t.Rows)*len(columns)))
-	isUnmeasured := p.unmeasuredZeros(t)
+	isUnmeasured, isSparse := p.unmeasuredZeros(t)
 	for r, row := range t.Rows {
 		if row.Cells[0] == "" || summaryName.MatchString(row.Cells[0]) {
 			continue
@@ -102,6 +102,9 @@ func (p *textParser) addCells(d *draft, t *textio.Table, back bool) error {
 			}
 			if !ok && row.Cells[i+1] != notAvailable {
 				d.loseErrorCell(d.Nodes[from], d.Nodes[to], row.Cells[i+1])
+			}
+			if ok && v == 0 && from != to && isSparse {
+				d.lost = append(d.lost, [2]string{d.Nodes[from], d.Nodes[to]})
 			}
 			if !ok || v <= 0 {
 				continue

@@ -212,3 +212,15 @@ func TestPlatformExceptionNeedsTheModel(t *testing.T) {
 		}
 	}
 }
+
+// Two leaves that cannot reach each other look like a test within each leaf.
+func TestMatrixOfMostlyZerosDoesNotPass(t *testing.T) {
+	const split = "GB/s a b c d e f\na 0 48 48 0 0 0\nb 48 0 48 0 0 0\nc 48 48 0 0 0 0\n" +
+		"d 0 0 0 0 48 48\ne 0 0 0 48 0 48\nf 0 0 0 48 48 0\n"
+	for text, want := range map[string]int{split: 0, strings.ReplaceAll(split, " 0", " -"): 6} {
+		r, err := pairs.Judge(read(t, text), pairs.Limits{})
+		if err != nil || len(r.Good()) != want || len(r.Culprits) > 0 {
+			t.Errorf("passed %q, flagged %q, %v; expected %d nodes to pass:\n%s", r.Good(), subjects(r), err, want, text)
+		}
+	}
+}

@@ -30,7 +30,8 @@ func (t mirroredTable) pair(row, column int) (there, back float64, ok bool) {
 
 // unmeasuredZeros returns a function that reports whether the zero in a cell means "not measured". All do if most pairs have only zeros.
 // If no pair has two values, each was measured in one direction, so only two zeros are a failure.
-func (p *textParser) unmeasuredZeros(table *textio.Table) func(row, column int) bool {
+// isSparse means that most pairs have only zeros. Leaves that cannot reach each other look the same, so such a table must not pass.
+func (p *textParser) unmeasuredZeros(table *textio.Table) (isUnmeasured func(row, column int) bool, isSparse bool) {
 	t := mirroredTable{Table: table, rowOf: map[string]int{}, columnOf: map[string]int{}, parse: p.parseGBps}
 	for i, row := range t.Rows {
 		t.rowOf[row.Cells[0]] = i
@@ -57,11 +58,11 @@ func (p *textParser) unmeasuredZeros(table *textio.Table) func(row, column int) 
 	}
 	isSparse, isOneWay := none > oneWay+bothWays, oneWay > 0 && bothWays == 0
 	if isSparse {
-		p.notes = append(p.notes, fmt.Sprintf("%d of %d pairs are 0, and count as not measured; write FAILED for a test that failed",
+		p.notes = append(p.notes, fmt.Sprintf("%d of %d pairs are 0; write FAILED for a test that failed, and - for one that did not run",
 			none, none+oneWay+bothWays))
 	}
 	return func(row, column int) bool {
 		_, back, ok := t.pair(row, column)
 		return isSparse || isOneWay && (!ok || back != 0)
-	}
+	}, isSparse
 }
