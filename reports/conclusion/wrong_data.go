@@ -170,12 +170,11 @@ func repeatsIn(run, failed []*record.Result) (repeats []*record.Result) {
 // A shownSetup is what a run shows of its settings and versions.
 type shownSetup struct {
 	ncclpath.Setup
-	hasAllVariables bool // a log has them only with NCCL_DEBUG=INFO, which also shows its network
+	hasAllVariables bool
 }
 
 func shownSetupOf(r *record.Result) shownSetup {
-	showsNetwork := r.Effective[record.NCCLNetwork] != "" || r.Effective[record.NCCLTransports] != ""
-	return shownSetup{ncclpath.SetupOf(r), !r.IsImported() || showsNetwork}
+	return shownSetup{ncclpath.SetupOf(r), !r.IsImported() || ncclpath.ShowsVariables(r)}
 }
 
 // shows reports whether the value of name is known, or that it was unset.

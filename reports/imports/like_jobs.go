@@ -80,7 +80,7 @@ func (t *trial) isLike(o *trial) bool {
 
 // showsSettings reports whether a variable that the trial does not show was probably unset.
 func (t *trial) showsSettings() bool {
-	return t.setup[ncclpath.NetworkPlugin] != "" || t.Effective[record.NCCLTransports] != ""
+	return t.setup[ncclpath.NetworkPlugin] != "" || ncclpath.ShowsVariables(t.Result)
 }
 
 // A contrast is a bad trial, a like one that did better, and what differs between them.
