@@ -63,6 +63,32 @@ func redactPath(url string) string {
 	return url
 }
 
+// QuoteLine returns at most so many bytes of a log's line, without secrets. It redacts first, because a cut text no longer shows
+// where a secret ends.
+func QuoteLine(line string, maxBytes int) (quoted string, isCut bool) {
+	if line = strings.TrimSpace(line); mayHoldSecret(line) {
+		line = RedactText(line, nil)
+	}
+	if len(line) <= maxBytes {
+		return line, false
+	}
+	return strings.Clone(strings.ToValidUTF8(line[:maxBytes], "")), true
+}
+
+// mayHoldSecret saves the time of RedactText for most lines. A log can have millions of errors.
+func mayHoldSecret(line string) bool {
+	if strings.Contains(line, "://") || strings.Contains(line, " set by environment to ") {
+		return true
+	}
+	for part := range strings.SplitAfterSeq(line, "=") {
+		before, isAssigned := strings.CutSuffix(part, "=")
+		if isAssigned && IsSecret(before[strings.LastIndexAny(before, ` "',`)+1:]) {
+			return true
+		}
+	}
+	return false
+}
+
 // RedactText returns text without the credentials in URLs, and without the values of secret variables: those that it
 // assigns, and those of env ("NAME=VALUE" strings) wherever they stand. JSON may not stay valid.
 func RedactText(text string, env []string) string {

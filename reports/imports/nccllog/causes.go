@@ -365,11 +365,11 @@ func CauseFindings(node string, lines []string) []record.Finding {
 	return findings
 }
 
-// Shorten trims a line and cuts it to the length that findings quote as evidence.
+// Shorten returns a line as findings quote it for evidence.
 func Shorten(line string) string {
-	line = strings.TrimSpace(line)
-	if len(line) > maxQuote {
-		return strings.ToValidUTF8(line[:maxQuote], "") + " …"
+	quoted, isCut := record.QuoteLine(line, maxQuote)
+	if isCut {
+		return quoted + " …"
 	}
-	return line
+	return quoted
 }

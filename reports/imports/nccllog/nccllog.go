@@ -15,6 +15,7 @@ import (
 	"busbw/reports/base/lazyregexp"
 	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports/lineprefix"
+	"busbw/reports/record"
 	"busbw/reports/record/ncclpath"
 )
 
@@ -86,7 +87,8 @@ type Quote struct {
 }
 
 func quote(text []byte, line int) Quote {
-	return Quote{strings.TrimSpace(string(text[:min(len(text), maxQuote)])), line}
+	quoted, _ := record.QuoteLine(string(text), maxQuote)
+	return Quote{quoted, line}
 }
 
 type warning struct {

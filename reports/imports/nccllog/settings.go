@@ -28,8 +28,9 @@ func parseSetting(message []byte) (name, value string, ok bool) {
 	if len(words) == 0 || len(words[len(words)-1]) > maxName {
 		return "", "", false
 	}
-	value = strings.TrimRight(strings.TrimSpace(string(cutWrapper(after[:min(len(after), maxValue)]))), ".")
-	return string(words[len(words)-1]), value, true
+	name = string(words[len(words)-1])
+	value, _ = record.QuoteLine(record.RedactValue(name, string(cutWrapper(after))), maxValue)
+	return name, strings.TrimRight(value, "."), true
 }
 
 // cutWrapper removes what follows a value at the end of a line: the rest of a JSON or Python string, or Ray's count of repetitions.

@@ -152,9 +152,9 @@ func (s *Reader) parseFailure(t []byte) bool {
 
 // add counts a message that who printed.
 func (f *failures) add(message failure, t []byte, who string) {
-	const maxWho = 16
+	const maxWho, maxText = 16, 300
 	f.expectsExit = false
-	message.text = strings.TrimSpace(string(t[:min(len(t), 300)]))
+	message.text, _ = record.QuoteLine(string(t), maxText)
 	if (f.first == "" || f.fromLauncher) && nccllog.IsCancellation(message.text) {
 		f.cancelled = true
 	}

@@ -36,7 +36,8 @@ func (j *Job) CheckEvents(s section.Section) (out []record.Finding) {
 		}
 		settings[setting] = true
 		f := record.Finding{
-			ID: findingid.NCCLSetting, Node: s.Node, Subject: setting.Name, Verdict: record.NA, Got: "set to " + setting.Value + ": ",
+			ID: findingid.NCCLSetting, Node: s.Node, Subject: setting.Name, Verdict: record.NA,
+			Got:      "set to " + record.RedactValue(setting.Name, setting.Value) + ": ",
 			Evidence: []record.Evidence{{From: "setting", Value: section.Shorten(line)}},
 		}
 		switch {
