@@ -218,8 +218,10 @@ func (a *acceptRun) testedPath(members []cluster.Member) conclusion.Path {
 		return conclusion.NoPath
 	case sliceutil.All(members, func(m cluster.Member) bool { return a.abilities[m.ID].QueuePairs }):
 		return conclusion.OverRDMA // such a node passes only if RDMA writes have cleared its ports
+	case a.testedOver == conclusion.OverTCP:
+		return conclusion.OverTCP
 	}
-	return a.testedOver
+	return conclusion.NoPath
 }
 
 // extraPairs runs a further pair test and returns its report, if any, and the members that took part. It has its own file,
