@@ -17,6 +17,7 @@ func TestQuotedLinesOfALogHoldNoSecret(t *testing.T) {
 		"gpu000: Test NCCL failure common.cu:10 'unhandled system error / " + url + "'",
 		"torch.distributed.DistBackendError: NCCL error in: a.cpp:1, unhandled system error " + url,
 		"srun: error: gpu000: task 3: env HF_TOKEN=" + secret + " train.py",
+		rank + "a.cc:1 NCCL WARN {'HF_TOKEN': '" + secret + "', 'RANK': '3'}",
 		"export NCCL_TOPO_FILE=" + url,
 	} {
 		log := rank + "NCCL INFO NCCL version 2.27.5\n" + line + "\n"

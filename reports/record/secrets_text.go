@@ -13,8 +13,8 @@ import (
 const minSecretBytes = 8
 
 var (
-	// assignment matches a variable up to its value, as shells, nccl.conf, JSON and NCCL's log write it.
-	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|": ?| set by environment to )`)
+	// assignment matches a variable up to its value, as shells, nccl.conf, JSON, Python and NCCL's log write it.
+	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|["']: ?| set by environment to )`)
 	// verbsKey matches the keys of InfiniBand, such as P_Key, which are no secrets.
 	verbsKey = lazyregexp.New(`^(?i:[pqlr]_key)$`)
 	// assignedValue matches a value that is already redacted, or is in quotes. Nothing marks the end of any other value,
@@ -77,16 +77,14 @@ func QuoteLine(line string, maxBytes int) (quoted string, isCut bool) {
 
 // mayHoldSecret saves the time of RedactText for most lines. A log can have millions of errors.
 func mayHoldSecret(line string) bool {
-	if strings.Contains(line, "://") || strings.Contains(line, " set by environment to ") {
-		return true
-	}
-	for part := range strings.SplitAfterSeq(line, "=") {
-		before, isAssigned := strings.CutSuffix(part, "=")
-		if isAssigned && IsSecret(before[strings.LastIndexAny(before, ` "',`)+1:]) {
-			return true
+	for _, mark := range [...]string{"=", `":`, "':", " set by environment to "} {
+		for before, rest, ok := strings.Cut(line, mark); ok; before, rest, ok = strings.Cut(rest, mark) {
+			if name := strings.TrimSpace(before); IsSecret(name[strings.LastIndexAny(name, ` "',`)+1:]) {
+				return true
+			}
 		}
 	}
-	return false
+	return strings.Contains(line, "://")
 }
 
 // RedactText returns text without the credentials in URLs, and without the values of secret variables: those that it
