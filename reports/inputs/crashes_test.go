@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"busbw/reports/compare"
+
+	"busbw/reports/record"
 )
 
 // The parts of a log.
@@ -105,7 +107,7 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 				g := compare.ApplyGate(c, 0.05)
 				contradicts := g.Regressions == nil && strings.Contains(g.Conclusion.Behind, " failed")
 				crashed := launch.crashed || oneFile && launch.log == cutLog // the next test begins, so the log was not merely cut
-				mayHang := !crashed && n.after > 1 && strings.TrimSuffix(launch.log, timeLimit) == cutLog
+				mayHang := !crashed && (launch.log == cutLog || n.after > 1 && launch.log == cutLog+timeLimit)
 				isUndecided := n.after > n.before && (mayHang || crashed && !n.exceeds)
 				if (g.Regressions != nil) != (crashed && n.exceeds) || (g.Undecided != "") != isUndecided || contradicts || len(c.Differ) > 0 {
 					t.Errorf("%s, %d against %d, one file %t: regressions %q, undecided %q, findings %q, differs %v",
@@ -161,6 +163,37 @@ func TestACrashBeforeATestIsALaunchOfItsOwn(t *testing.T) {
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("crashed: %v, expected %v of\n%s", got, want, log)
+		}
+	}
+}
+
+// Slurm calls much an error that a job survives. The first line is from github.com/NVIDIA/deepops/issues/1179.
+func TestSlurmFailsALogOnlyIfSomethingEndedOrNothingRan(t *testing.T) {
+	for line, hasEnded := range map[string]bool{
+		"slurmstepd: error: couldn't chdir to `/work': No such file or directory: going to /tmp instead": false,
+		"slurmstepd: error: Unable to create TMPDIR [/scratch]: Permission denied":                       false,
+		"srun: error: ioctl(TIOCGWINSZ): Inappropriate ioctl for device":                                 false,
+		"srun: error: gpu1: tasks 0-7: Exited with exit code 1":                                          true,
+		"srun: error: Unable to create step for job 7: More processors requested than permitted":         true,
+		"srun: error: Application launch failed: Socket timed out on send/recv operation":                true,
+		"srun: error: Node failure on gpu1":                                                              true,
+		"slurmstepd: error: Detected 1 oom_kill event in StepId=7.0.":                                    true,
+	} {
+		line += "\n"
+		for log, want := range map[string]bool{line: true, line + wholeLog: hasEnded, wholeLog + line: hasEnded} {
+			path := filepath.Join(t.TempDir(), "job.log")
+			if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			set, err := Read([]string{path}, Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			results, failure := set.Files[0].Results()
+			hasCrashed := slices.ContainsFunc(results, func(r record.Result) bool { return r.Stated.Crash != "" })
+			if failure != "" != want || hasCrashed && !want {
+				t.Errorf("failure %q, crashed: %v, in\n%s", failure, hasCrashed, log)
+			}
 		}
 	}
 }

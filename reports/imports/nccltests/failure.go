@@ -31,6 +31,7 @@ const (
 	failCompletion
 	failConnect
 	failLauncher
+	failSlurm // an error of Slurm that does not say that anything has ended, such as a missing working directory
 	failRow
 )
 
@@ -60,8 +61,8 @@ var failureMessages = []struct {
 	{"Unable to open file descriptor for socket connection", failConnect, "the peer is not running, or its port is blocked"},
 	{"mpirun detected", failLauncher, ""},
 	{"mpirun noticed that process", failLauncher, ""},
-	{"srun: error", failLauncher, ""},
-	{"slurmstepd: error", failLauncher, ""},
+	{"srun: error", failSlurm, ""},
+	{"slurmstepd: error", failSlurm, ""},
 	{"MPI_ABORT", failLauncher, ""},
 	{"An error occurred in MPI_", failLauncher, ""},
 	{"RTE has lost communication", failLauncher, ""},
@@ -101,6 +102,9 @@ var (
 	// "srun: error: n1: task 3: Killed", "… rank 3 with PID 9 on node n1 exited", "Node failure on n1" and "[n1:9] Signal: …"
 	launchersHost = lazyregexp.New(`srun: error: ([\w.-]+): tasks? | on node ([\w.-]+) exited|Node failure on ([\w.-]+)` +
 		`|^\[([\w.-]+):\d+[\]:]`)
+	// slurmEnd matches the errors with which Slurm says that a task, step or job has ended, or did not start.
+	slurmEnd = lazyregexp.New(`: tasks? \d|CANCELLED|Node failure|oom.kill|execve\(\)|(?:Task|Application) launch` +
+		`|Unable to (?:create (?:job )?step|allocate resources|confirm allocation)|Timed out waiting for job step`)
 	// A frame of glibc's backtraces, as Open MPI and UCX print them. The innermost ones are the signal handler's and the C library's.
 	stackFrame   = lazyregexp.New(`\d\]? +\S*/([\w.+-]{1,80})(?:\(\S*\))? ?\[0x`)
 	handlerFrame = lazyregexp.New(`^lib(?:c|pthread|ucs)[.-]`)
@@ -134,6 +138,9 @@ func (s *Reader) parseFailure(t []byte) bool {
 		if !contains(t, message.text) || message.kind == failConnect && nccllog.IsFailedAttempt(string(t)) {
 			continue
 		}
+		if message.kind == failSlurm && slurmEnd.Match(t) {
+			message.kind = failLauncher
+		}
 		who, host := "", ""
 		if s.Label != "" {
 			who = "rank " + s.Label[strings.LastIndexByte(s.Label, ',')+1:]
@@ -153,19 +160,9 @@ func (s *Reader) parseFailure(t []byte) bool {
 // add counts a message that who printed.
 func (f *failures) add(message failure, t []byte, who string) {
 	const maxWho, maxText = 16, 300
-	f.expectsExit = false
 	message.text, _ = record.QuoteLine(string(t), maxText)
-	if (f.first == "" || f.fromLauncher) && nccllog.IsCancellation(message.text) {
-		f.cancelled = true
-	}
-	if message.kind != failRegistration && (f.first == "" || f.fromLauncher && message.kind != failLauncher) {
-		f.first, f.fromLauncher = message.text, message.kind == failLauncher
-	}
-	if message.kind != failRegistration && message.kind != failConnect {
-		f.fatal = cmp.Or(f.fatal, message.text)
-	}
-	if message.kind != failLauncher && message.kind != failRegistration && len(f.messages) < parser.MaxHosts {
-		f.messages = append(f.messages, message)
+	if message.kind != failSlurm {
+		f.endTest(message)
 	}
 	if e, ok := hardware.CUDAErrorIn(message.text); ok {
 		message.cause = e.What
@@ -179,6 +176,23 @@ func (f *failures) add(message failure, t []byte, who string) {
 	k.count++
 	if who != "" && len(k.who) < maxWho && !slices.Contains(k.who, who) {
 		k.who = append(k.who, who)
+	}
+}
+
+// endTest notes a message that can explain how the current test ends.
+func (f *failures) endTest(message failure) {
+	f.expectsExit = false
+	if (f.first == "" || f.fromLauncher) && nccllog.IsCancellation(message.text) {
+		f.cancelled = true
+	}
+	if message.kind != failRegistration && (f.first == "" || f.fromLauncher && message.kind != failLauncher) {
+		f.first, f.fromLauncher = message.text, message.kind == failLauncher
+	}
+	if message.kind != failRegistration && message.kind != failConnect {
+		f.fatal = cmp.Or(f.fatal, message.text)
+	}
+	if message.kind != failLauncher && message.kind != failRegistration && len(f.messages) < parser.MaxHosts {
+		f.messages = append(f.messages, message)
 	}
 }
 
@@ -196,8 +210,12 @@ func (j *Job) Report(s *parser.Sink) {
 		j.failures.kinds = slices.DeleteFunc(j.failures.kinds, isRefusal)
 		j.failures.messages = slices.DeleteFunc(j.failures.messages, isRefusal)
 	}
-	if slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.Rows > 0 || w.State == parser.Summary }) {
+	hasRows := slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.Rows > 0 || w.State == parser.Summary })
+	if hasRows {
 		j.NCCL.SetHasRows()
+	}
+	if hasRows || j.NCCL.Initialized() {
+		j.failures.kinds = slices.DeleteFunc(j.failures.kinds, func(f failure) bool { return f.kind == failSlurm })
 	}
 	incomplete := slices.ContainsFunc(s.Runs,
 		func(w parser.TestRun) bool {
