@@ -376,7 +376,7 @@ func (s *session) answer(kind string, request any, i int) (reply any, took time.
 		if s.current.NCCL != nil {
 			return launch.CaseReply{Digest: "x", Link: record.LinkNCCL}, caseTime
 		}
-		return launch.CaseReply{Digest: "x", Link: record.LinkVerbs, Join: s.current.Reopen}, caseTime
+		return launch.CaseReply{Digest: "x", Link: s.cluster.nativeLink(), Join: s.current.Reopen}, caseTime
 	case launch.KindGPUBurn:
 		return s.burn(i), 0
 	case launch.KindJoin:
@@ -411,6 +411,14 @@ func (s *session) open(i int) launch.OpenReply {
 		reply.RDMA = launch.RDMA{Here: true, None: "no port has RC queue pairs"}
 	}
 	return reply
+}
+
+// nativeLink returns the link of the native engine between nodes.
+func (c *Cluster) nativeLink() string {
+	if c.GPUs != nil && c.GPUs.NoQueuePairs {
+		return record.LinkTCP
+	}
+	return record.LinkVerbs
 }
 
 func (s *session) runBatch(i int, b launch.BatchBody) (launch.BatchReply, time.Duration) {
