@@ -225,6 +225,7 @@ func TestEndlessScriptsAreRefused(t *testing.T) {
 
 func FuzzScripts(f *testing.F) {
 	f.Add("-x NCCL_ALGO=Ring")
+	f.Add("a & () b")
 	f.Add("env:\n- &a {name: NCCL_A, value: 1}\n- *a\ncommand: [sh, -c, 'mpirun -x NCCL_A a']")
 	f.Add("cat >a <<EOF\nexport NCCL_A=${X:-2}\nEOF\nwhile a; do sbatch --export=ALL,NCCL_B=1 a; done")
 	for seed := range uint64(4) {

@@ -219,6 +219,10 @@ func (s *shell) runCommand(command syntax.Command) outcome {
 			return o
 		})
 	case *syntax.FuncDecl:
+		if c.Name == nil { // the parser accepts zsh's anonymous functions
+			s.fail(s.line, "a function has no name")
+			break
+		}
 		s.store(functionPrefix+c.Name.Value, variable{bodies: []*syntax.Stmt{c.Body}, exported: true})
 		return s.succeed()
 	case *syntax.TestClause:
