@@ -179,7 +179,7 @@ func (w *worker) become(t *testing.T, m *Machine) {
 }
 
 // keepPortsSteady is for a test that runs alone. Other fake ports exceed their rate by up to 60 % in a short test, so that
-// their normal tests look like dips.
+// their normal tests look like dips. Steady ports are also slower, so that they do not compete for the CPUs.
 func (m *Machine) keepPortsSteady() {
 	for link := range m.links {
 		if device, ok := strings.CutPrefix(link, "sys/class/infiniband/"); ok {

@@ -87,7 +87,8 @@ static void carry(struct qp *q, const struct send *s, uint64_t since, uint64_t n
   int was_idle = s->upto == q->retired + 1;
   uint64_t most = q->wire->port.steady && was_idle ? 200000 : 20000000; // ns to catch up on
   if (q->carried + most < since) q->carried = since;
-  for (q->carried += n / gbps; now() < q->carried;) sched_yield();
+  double rate = q->wire->port.steady ? gbps / 8 : gbps; // so that copying leaves the CPUs free
+  for (q->carried += n / rate; now() < q->carried;) sched_yield();
 }
 
 // Adds 1 to a port's symbol errors. The file is replaced, so that a reader never sees it empty.
