@@ -54,8 +54,9 @@ func (s *shell) valueOf(a *syntax.Assign) variable {
 		old, _ = s.get(a.Name.Value)
 	}
 	hasKeys := a.Array != nil && slices.ContainsFunc(a.Array.Elems, func(e *syntax.ArrayElem) bool { return e.Index != nil })
+	setsElements := a.Index != nil || hasKeys || a.Array == nil && old.list != nil
 	switch {
-	case a.Index != nil || hasKeys || a.Array == nil && old.list != nil || old.attributes != "":
+	case setsElements || old.attributes != "":
 		source := sourceOf(a)
 		return variable{value: s.undecided(cause{kind: unsupported, source: source}, old.text()+" "+source)}
 	case a.Array == nil:

@@ -53,7 +53,9 @@ func parseInitMessage(message []byte) (in initMessage, ok bool) {
 	in.place = place{rank: m.number("rank "), ranks: m.number("nranks ")}
 	own, _, _ := bytes.Cut(m.rest, []byte(afterDevice))
 	own, _, isWhole := bytes.Cut(own, []byte("- Init "))
-	if !isWhole || len(own) > maxQuote || len(comm) > maxName || in.rank < 0 || in.ranks <= max(in.rank, 1) {
+	isTooLong := len(own) > maxQuote || len(comm) > maxName
+	hasPeers := in.rank >= 0 && in.ranks > max(in.rank, 1)
+	if !isWhole || isTooLong || !hasPeers {
 		return in, false
 	}
 	valueOf := func(key string) string {
