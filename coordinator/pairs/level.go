@@ -32,7 +32,8 @@ type Limits struct {
 	LineGBps float64
 	// Slots has the NICs with other limits.
 	Slots []SlotLimits
-	// UnlikeRails means that the slots differ, and that the port of a rail is unknown. No two rails are then compared.
+	// UnlikeRails means that the port of a rail is unknown, and that the slots differ, or that GPUs share a port and may be
+	// at different distances from it. No two rails are then compared.
 	UnlikeRails bool
 }
 
@@ -130,7 +131,8 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	healthy := slices.DeleteFunc(slices.Clone(all), func(v float64) bool { return v < healthyShare*around })
 	healthy = t.standardLevel(w, topLevel(healthy, around), best, limit)
 	isSmallSet := limit == 0 && nodes < minNodes
-	if isSmallSet && !t.isWellSupported(w, healthy, len(all)) && !t.isTwoPairsOfNodes() {
+	mayBeChance := isSmallSet && !t.isWellSupported(w, healthy, len(all)) && !t.isTwoPairsOfNodes()
+	if mayBeChance {
 		// Among so few samples the best ones may be chance, so use all that worked.
 		if worked := slices.DeleteFunc(slices.Clone(all), func(v float64) bool { return v <= FailedGBps }); len(worked) > 0 {
 			healthy = worked
@@ -144,7 +146,11 @@ func (t *Table) findLevel(w Direction, l Limits) (Level, bool) {
 	}
 	tentative := false
 	if isSmallSet && !t.OneMachine { // workers that compete for CPUs differ by chance
-		if s, ok := t.splitSlowNode(w); ok {
+		s, ok := t.splitSlowNode(w)
+		if mayBeChance && t.hasOnlyRailsAsPeers() {
+			s, ok = t.splitSlowRails(w)
+		}
+		if ok {
 			healthy, tentative = s.others, s.couldBeChance()
 		}
 	}

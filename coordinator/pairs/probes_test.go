@@ -111,7 +111,7 @@ func TestUnmeasuredPortGetsTheNextNodeOfItsLeaf(t *testing.T) {
 func TestSlowPairOfTwoNodesIsRepeated(t *testing.T) {
 	for seed := range uint64(28) {
 		for _, lasts := range []bool{false, true} {
-			f := newFake(seed, 2, 3+int(seed%6), 0)
+			f := newFake(seed, 2, 2+int(seed%7), 0)
 			f.limit = Limits{Tested: conclusion.OverRDMA}
 			f.slowNIC(1, 1, 0.5)
 			table := f.measured(0)

@@ -294,7 +294,7 @@ func (c *Culprit) Remedy() string {
 	if len(s) == 0 {
 		return "measure them with other partners"
 	}
-	return "measure next: " + strings.Join(s, "; ")
+	return "measure next: " + strings.Join(sliceutil.Distinct(s), "; ")
 }
 
 // gpuRemedy is Remedy for the GPUs of one machine.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/stats/straggler"
 )
 
@@ -15,8 +16,9 @@ import (
 //   - by less, if the others have five or more values.
 //
 // Otherwise it is unknown. If the others have only one value, as in a table of three nodes, so is any gap under 90 %.
+// Between two nodes, the same rules compare the slowest rails with the others.
 
-// slowNodeSplit divides the bandwidths of a small set into those of its slowest node and the rest.
+// slowNodeSplit divides the bandwidths of a small set into those of its slowest node or rails, and the rest.
 type slowNodeSplit struct{ own, others []float64 }
 
 // splitSlowNode returns the split if one node is clearly slower with every partner than the others are with each
@@ -36,6 +38,24 @@ func (t *Table) splitSlowNode(w Direction) (slowNodeSplit, bool) {
 			}
 		}
 		if len(partners) > 1 && len(s.others) > 0 && s.hasTwoLevels() {
+			return s, true
+		}
+	}
+	return slowNodeSplit{}, false
+}
+
+// hasOnlyRailsAsPeers reports whether a port can be compared with nothing but the other ports of the same two nodes.
+func (t *Table) hasOnlyRailsAsPeers() bool { return len(t.Nodes) == 2 && t.Ports() > 1 }
+
+// splitSlowRails returns the split if up to half of the rails are clearly slower than the others.
+func (t *Table) splitSlowRails(w Direction) (slowNodeSplit, bool) {
+	var rails [][]float64
+	for _, routes := range sliceutil.GroupBy(t.routes(w), func(r route) int { return r.rail }) {
+		rails = append(rails, valuesFrom(routes, 0))
+	}
+	slices.SortFunc(rails, func(a, b []float64) int { return cmp.Compare(slices.Max(a), slices.Max(b)) })
+	for n := len(rails) / 2; n > 0; n-- {
+		if s := (slowNodeSplit{own: slices.Concat(rails[:n]...), others: slices.Concat(rails[n:]...)}); s.hasTwoLevels() {
 			return s, true
 		}
 	}

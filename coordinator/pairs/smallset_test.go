@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/stats"
 )
@@ -118,6 +119,36 @@ func TestOneOfAFewNodesMissesTheLimit(t *testing.T) {
 		for gbps := 10.0; gbps <= 90; gbps += 5 {
 			if got := outcomeOf(t, slowAmong(nodes, gbps, hasNode1), Limits{BothGBps: 96}); got != "fail n1:fail" {
 				t.Errorf("%d nodes, n1 at %g GB/s: %s", nodes, gbps, got)
+			}
+		}
+	}
+}
+
+// Two nodes compare their rails. Up to half of them may be slow, and noise alone is no fault.
+func TestSlowRailsOfTwoNodes(t *testing.T) {
+	for seed := range uint64(200) {
+		rails := 2 + int(seed%4)
+		slow := int(seed/4) % (rails/2 + 1)
+		by := []float64{0.05, 0.25, 0.5, 0.7}[seed/12%4]
+		for _, tested := range []conclusion.Path{conclusion.NoPath, conclusion.OverRDMA} {
+			f := newFake(seed, 2, rails, 0)
+			f.limit = Limits{Tested: tested}
+			if slow == 0 {
+				f.noise, f.tail = 0.03, 0.1
+			}
+			var want, got []int
+			for rail := rails - slow; rail < rails; rail++ {
+				f.slowNIC(1, rail, by)
+				want = append(want, rail)
+			}
+			r := f.run(t, 0)
+			for _, c := range r.Culprits {
+				if c.Verdict != record.Unknown {
+					got = append(got, c.Rails...)
+				}
+			}
+			if slices.Sort(got); !slices.Equal(got, want) || slow > 0 && len(r.Good()) > 0 {
+				t.Errorf("seed %d, tested %q: rails %v of %d at %g, but %v are flagged and %v are good", seed, tested, want, rails, by, got, r.Good())
 			}
 		}
 	}

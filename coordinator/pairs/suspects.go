@@ -254,8 +254,7 @@ func (s *screen) nextSuspect(known, tried, stillSlow portSet) (suspect port, ok 
 
 // clearlyLags reports whether neither chance, nor a shared link, nor one partner explains the slow tests of a port.
 func (s *screen) clearlyLags(p port, known portSet) bool {
-	hasOnlyRailsAsPeers := len(s.Nodes) == 2 && s.Ports() > 1
-	if len(p.partnersIn(s.signsOf(p, known))) < minWitnesses && !hasOnlyRailsAsPeers {
+	if len(p.partnersIn(s.signsOf(p, known))) < minWitnesses && !s.hasOnlyRailsAsPeers() {
 		return false
 	}
 	return slices.ContainsFunc(s.signs, func(g sign) bool {
