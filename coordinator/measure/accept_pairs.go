@@ -184,7 +184,7 @@ func (a *acceptRun) pairsOnNCCL(ctx context.Context, members []cluster.Member) e
 		return nil
 	}
 	inOneRack := a.areOneRack(members)
-	limits := pairs.Limits{Tested: a.testedPath(members), UnlikeRails: a.file.hardware.Slots != nil,
+	limits := pairs.Limits{Tested: a.testedPath(members), UnlikeRails: a.file.hardware.Slots != nil || a.input.Table.SharesPorts(),
 		Oversubscription: a.pairLimits(record.LinkNCCL, "cuda").Oversubscription}
 	if isOnSameLinks := a.pairsUsedRDMA() && !inOneRack; isOnSameLinks && a.input.Pairs != nil {
 		limits.Shared = a.input.Pairs.Sharing

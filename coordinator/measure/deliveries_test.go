@@ -431,6 +431,19 @@ func TestSlowNodeAmongFewWithoutALimit(t *testing.T) {
 	checkDeliveries(t, append(cases, deliveryOf("one of two", "uf", []string{"node-speed NVLinks"}, inside(0.8)))...)
 }
 
+// GPUs that share a port are at different distances from it. With a port each, their rails must agree.
+func TestRailsThatDifferOnNCCL(t *testing.T) {
+	half := func(d *delivery) { d.Levels.HalfRanks = []int{2, 3} }
+	onePort := func(d *delivery) { d.PortOf = func(_, _ int) int { return 0 } }
+	checkDeliveries(t,
+		deliveryOf("two nodes with a port for each GPU", "uu", nil, half),
+		deliveryOf("two nodes with one port", "pp", nil, half, onePort),
+		deliveryOf("three nodes with one port", "ppp", nil, half, onePort),
+		deliveryOf("one port, and a slow node", "ppf", []string{"nccl"}, onePort,
+			func(d *delivery) { d.Levels = simcluster.Levels{NodesPerSwitch: 2, Loss: 0.3} }),
+	)
+}
+
 // The fifth node is alone in its rack, so its partners cannot tell it from its uplinks.
 func TestReplacedNodeThatIsSlowOnAllRails(t *testing.T) {
 	const neighbour = "pairs the same leaf switch"

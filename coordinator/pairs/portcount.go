@@ -26,6 +26,9 @@ func (t *Table) Ports() int {
 	return t.Rails
 }
 
+// SharesPorts reports whether some ranks share a port. t may be nil.
+func (t *Table) SharesPorts() bool { return t != nil && t.portCounts.Shared }
+
 // untestedPorts counts the ports that no rail has used, as when a node has fewer ranks than the others have ports.
 func (t *Table) untestedPorts() []string {
 	all := t.portCounts.Count

@@ -36,7 +36,7 @@ func (f *PairJudge) judgeSupplement(t *pairs.Table, records []record.Result, mai
 
 // inform adds what a main test has established to the limits of its supplement.
 func (e *PairTable) inform(l *pairs.Limits) {
-	l.UnlikeRails = e.Results[0].NICSlots != nil
+	l.UnlikeRails = e.Results[0].NICSlots != nil || e.Table.SharesPorts()
 	if len(e.Pairs.Levels) == 0 {
 		return
 	}

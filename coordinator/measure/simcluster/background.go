@@ -94,6 +94,7 @@ func (c *Cluster) AddBackground(seed uint64, isFaulty func(Port) bool) (b Backgr
 type Levels struct {
 	NodesPerSwitch int     // the last switch has the rest, which may be a single node
 	Loss           float64 // the fraction of their bandwidth that pairs lose between switches
+	HalfRanks      []int   // the local ranks that reach only half, as GPUs do that are far from their port
 }
 
 // DrawLevels returns levels that are 5 to 17 % apart, as in the pair tables of github.com/xxrjun/nccl-tests-cluster.
@@ -105,6 +106,9 @@ func DrawLevels(seed uint64, nodes int) Levels {
 // levelOf returns the fraction of LineRate that a healthy group of ranks reaches in the current case.
 func (s *session) levelOf(group []int) float64 {
 	l, isNCCLPair := s.cluster.Levels, s.current.NCCL != nil && s.current.Scope == record.PairScope
+	if isNCCLPair && slices.Contains(l.HalfRanks, group[0]%s.cluster.Ranks) {
+		return 0.5
+	}
 	if l.Loss == 0 || !isNCCLPair || s.portOf(group[0]).Node/l.NodesPerSwitch == s.portOf(group[1]).Node/l.NodesPerSwitch {
 		return 1
 	}
