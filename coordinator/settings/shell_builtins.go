@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"mvdan.cc/sh/v3/syntax"
+
+	"busbw/reports/base/lazyregexp"
 )
 
 // call follows a simple command, with the assignments in front of it.
@@ -122,6 +124,7 @@ func (s *shell) applyDeclaration(builtin string, options []string, d declaration
 	}
 	isExport := builtin == "export"
 	isLocal := s.function != nil && !isExport && builtin != "readonly" && !has("g")
+	isReadOnly := builtin == "readonly" || has("r")
 	old, known := s.get(d.name)
 	isNewLocal := isLocal && s.shadow(d.name)
 	v := d.value
@@ -135,7 +138,7 @@ func (s *shell) applyDeclaration(builtin string, options []string, d declaration
 	case d.hasValue:
 	case isNewLocal:
 		v.unset = true
-	case !known && (isSetting(d.name) || old.attributes != ""):
+	case !known && (isSetting(d.name) || old.attributes != "" || isReadOnly):
 		v.unset = true // and exported once it has a value
 	case !known:
 		return
@@ -146,7 +149,27 @@ func (s *shell) applyDeclaration(builtin string, options []string, d declaration
 	if isExport && has("n") || slices.Contains(options, "+x") {
 		v.exported, v.partly = false, false
 	}
+	v.readOnly = isReadOnly
 	s.store(d.name, v)
+	if !isExport && has("n") {
+		s.forget(d.value.value, "declare -n")
+	}
+}
+
+// forget makes a variable undecided, because source may change it in a way that busbw does not follow.
+func (s *shell) forget(name, source string) {
+	if old, _ := s.get(name); syntax.ValidName(name) {
+		s.set(name, variable{value: s.undecided(cause{kind: unsupported, source: source}, old.text())})
+	}
+}
+
+// declareWords is like declare, but for a command that the parser took for a simple one, as in builtin export.
+func (s *shell) declareWords(builtin string, args []string) outcome {
+	c := &syntax.DeclClause{Variant: &syntax.Lit{Value: builtin}}
+	for _, a := range args {
+		c.Args = append(c.Args, &syntax.Assign{Naked: true, Value: &syntax.Word{Parts: []syntax.WordPart{&syntax.SglQuoted{Value: a}}}})
+	}
+	return s.declare(c)
 }
 
 // attributesIn returns the letters of those options of declare that change the values assigned later.
@@ -184,11 +207,21 @@ type invocation struct {
 
 // dispatch follows a function, a builtin or a program.
 func (s *shell) dispatch(c invocation) outcome {
-	name, args := c.words[0], c.words[1:]
-	if f := s.now.vars[functionPrefix+name]; f.bodies != nil {
-		return s.callFunction(f.bodies, args)
+	if f := s.now.vars[functionPrefix+c.words[0]]; f.bodies != nil {
+		return s.callFunction(f.bodies, c.words[1:])
 	}
+	for len(c.words) > 1 && (c.words[0] == "builtin" || c.words[0] == "command") && !strings.HasPrefix(c.words[1], "-") {
+		c.words = c.words[1:]
+	}
+	return s.runBuiltin(c)
+}
+
+// runBuiltin follows a builtin, or else a program.
+func (s *shell) runBuiltin(c invocation) outcome {
+	name, args := c.words[0], c.words[1:]
 	switch name {
+	case "export", "declare", "typeset", "local", "readonly":
+		return s.declareWords(name, args)
 	case ":", "true":
 		return s.succeed()
 	case "false":
@@ -283,11 +316,15 @@ func (s *shell) changeVariables(name string, args []string) bool {
 	switch {
 	case name == "unset", name == "unsetenv":
 		for _, a := range args {
+			_, isVariable := s.get(a)
+			array, _, isElement := strings.Cut(a, "[")
 			switch {
-			case args[0] == "-f":
+			case args[0] == "-f", !isVariable && s.now.vars[functionPrefix+a].bodies != nil:
 				s.store(functionPrefix+a, variable{unset: true})
 			case isUndecided(a):
 				s.unsetComputed(a)
+			case isElement:
+				s.forget(array, "unset "+a)
 			default:
 				s.store(a, variable{unset: true})
 			}
@@ -302,7 +339,9 @@ func (s *shell) changeVariables(name string, args []string) bool {
 			if err != nil || n < 0 {
 				n = 1
 			}
-			s.store(argumentsKey, variable{list: list[min(n, len(list)):]})
+			if n <= len(list) {
+				s.store(argumentsKey, variable{list: list[n:]})
+			}
 		}
 	case strings.HasPrefix(name, "-"), name == "ENV": // options copied from a launcher's command, or a Dockerfile
 		l := s.parseLaunch(slices.Concat([]string{"env", name}, args), true)
@@ -330,15 +369,19 @@ func (s *shell) unsetComputed(word string) {
 	}
 }
 
-// setOptions follows set -a, set -e and set -- ARGUMENTS.
+// setOptions follows set -a, set -e and set ARGUMENTS.
 func (s *shell) setOptions(args []string) {
 	for i, a := range args {
-		if a == "--" {
+		isOption := strings.HasPrefix(a, "-") || strings.HasPrefix(a, "+")
+		switch {
+		case a == "--", a == "-" && i+1 < len(args):
 			s.store(argumentsKey, variable{list: args[i+1:]})
 			return
-		}
-		if !strings.HasPrefix(a, "-") && !strings.HasPrefix(a, "+") {
+		case i > 0 && takesOptionName.MatchString(args[i-1]):
 			continue
+		case !isOption:
+			s.store(argumentsKey, variable{list: args[i:]})
+			return
 		}
 		has := func(letter, name string) bool {
 			return strings.Contains(a, letter) || i+1 < len(args) && args[i+1] == name
@@ -351,6 +394,8 @@ func (s *shell) setOptions(args []string) {
 		}
 	}
 }
+
+var takesOptionName = lazyregexp.New(`^[-+]\w*o\w*$`)
 
 // setOption turns an option on or off. One that is off has no entry, so that it merges with one that was never set.
 func (s *shell) setOption(key string, on bool) {

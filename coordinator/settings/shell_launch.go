@@ -120,6 +120,8 @@ func (s *shell) parseLaunch(words []string, mayBeJob bool) *launch {
 			l.clear()
 		case inEnv && (option == "-u" || option == "--unset"):
 			l.env[next()] = variable{unset: true, exported: true, line: s.line}
+		case inEnv && strings.HasPrefix(word, "-u") && isSetting(word[2:]):
+			l.env[word[2:]] = variable{unset: true, exported: true, line: s.line}
 		case s.applyOption(l, words, &i):
 		default:
 			s.checkUnread(l, word)

@@ -76,7 +76,7 @@ func randomScript(seed uint64, unknowns bool) string {
 // launchesInBash returns the settings that each launch of a script gets from bash.
 func launchesInBash(t *testing.T, script, unknown string) map[string]bool {
 	t.Helper()
-	bash := exec.Command("bash", "-c", "srun() { env; echo END; }\n"+script)
+	bash := exec.Command("bash", "-c", "srun() { env; echo END; }; export -f srun\n"+script)
 	bash.Env = []string{"PATH=/usr/bin:/bin", "U=" + unknown}
 	out, err := bash.Output()
 	if err != nil {
@@ -114,12 +114,7 @@ func TestVariantsAreWhatBashLaunches(t *testing.T) {
 			continue
 		}
 		read++
-		got, want := map[string]bool{}, launchesInBash(t, script, "1")
-		for _, v := range m.Named {
-			if len(v.Env) > 0 {
-				got[fmt.Sprint(v.Env)] = true
-			}
-		}
+		got, want := launchesOf(&m), launchesInBash(t, script, "1")
 		if unknowns {
 			maps.Copy(want, launchesInBash(t, script, "2"))
 			maps.DeleteFunc(got, func(env string, _ bool) bool { return !want[env] })
@@ -131,4 +126,78 @@ func TestVariantsAreWhatBashLaunches(t *testing.T) {
 	if read < seeds*3/4 {
 		t.Errorf("read only %d of %d scripts", read, seeds)
 	}
+}
+
+// Each of these gives what bash gives, or is refused.
+func TestRareFormsAreWhatBashLaunches(t *testing.T) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		skiptest.Missing(t, "bash")
+	}
+	const read, refused = true, false
+	for text, isRead := range map[string]bool{
+		"readonly @A=1\nexport @A":                                  read,
+		"readonly @A=1\nreadonly @A=1\nexport @A":                   read,
+		"f() { local -r x=$1; export @A=$x; }\nf 1\nf 2":            read,
+		"export @A=1\nreadonly @A\nbash -c 'export @A=2; srun ./a'": read,
+		"export @A=1\nreadonly @A\nexport @A=2":                     refused,
+		"declare -rx @A=1\n@A=2":                                    refused,
+		"declare -rx @A=1\nunset @A":                                refused,
+		"readonly x=1\nx=2\nexport @A=$x":                           refused,
+		"readonly x\nx=2\nexport @A=${x:-1}":                        refused,
+		"export @A=1\nif [ $U = 1 ]; then readonly @A; fi\n@A=2":    refused,
+		"set 1 2\nexport @A=$2":                                     read,
+		"set -euo pipefail 1 2\nexport @A=$1":                       read,
+		"set -- 1\nset -o pipefail\nexport @A=$1":                   read,
+		"set - 1 2\nexport @A=$1":                                   read,
+		"set -e a\n@B=1\nexport @A=$1":                              read,
+		"set -- 1 2\nshift 3\nexport @A=${1:-4}":                    read,
+		"export @A=${HOSTNAME:-x}":                                  refused,
+		"export @A=${RANDOM:-x}":                                    refused,
+		"export @A=${BASH_VERSION:+x}":                              refused,
+		"export @A=${OMPI_COMM_WORLD_LOCAL_RANK:-0}":                refused,
+		"export @A=1 @B=2\nenv -u@A bash -c 'srun ./a'":             read,
+		"export @A=1 @B=2\nenv --unset=@A bash -c 'srun ./a'":       read,
+		"export @A=1\nbuiltin export @A='a b'":                      read,
+		"export @A=1\ncommand export @A=2":                          read,
+		"export @A=1\n\\export @A=2":                                read,
+		"e=export\nexport @A=1\n$e @A=2":                            read,
+		"export @A=1\nx=2 export @A=3":                              read,
+		"export @A=1 @B=2\ncommand unset @A":                        read,
+		"export @A=1 @B=2\nbuiltin unset -v @A":                     read,
+		"typeset -x @A=1\nexport -- @B=2":                           read,
+		"export @A=1\ndeclare -n r=@A\nr=2":                         refused,
+		"export @A=1\nprintf -v @A 2":                               refused,
+		"export @A=1\n((@A++))":                                     read,
+		"export @A=1\n: ${@B:=2}\nexport @B":                        read,
+		"IFS=,\nx=1,2\nset -- $x\nexport @A=$2":                     read,
+		"x=@A\nexport $x=1\nexport @B=${!x}":                        read,
+		"x=(1 2)\nunset 'x[0]'\nexport @A=${x[*]}":                  refused,
+		"x=(1 2)\nexport @A=$x @B=${x[1]} @C=${#x[*]}":              read,
+		"f() { export @A=1; }\nunset f\nf\nexport @B=2":             read,
+		"export @A=1\nfalse\nif [ $? = 0 ]; then export @A=2; fi":   refused,
+		"export @A=1\necho 2 | read @A":                             read,
+		"x=ring\nexport @A=${x^} @B=${x:1:2} @C=$((010))":           read,
+	} {
+		script := strings.ReplaceAll("#!/bin/bash\n"+text+"\nsrun ./train\n", "@", "NCCL_")
+		var m Matrix
+		err := m.AddFile(Variant{}, "f", []byte(script), emptyEnv)
+		if (err == nil) != isRead {
+			t.Errorf("%q: %v, %v", text, m.Named, err)
+		} else if isRead {
+			if got, want := launchesOf(&m), launchesInBash(t, script, "1"); !maps.Equal(got, want) {
+				t.Errorf("%q: %v, bash has %v", text, got, want)
+			}
+		}
+	}
+}
+
+// launchesOf is like launchesInBash, but for the variants that busbw has read.
+func launchesOf(m *Matrix) map[string]bool {
+	launches := map[string]bool{}
+	for _, v := range m.Named {
+		if len(v.Env) > 0 {
+			launches[fmt.Sprint(v.Env)] = true
+		}
+	}
+	return launches
 }

@@ -29,6 +29,7 @@ type variable struct {
 	unset      bool
 	partly     bool   // exported on some paths only
 	attributes string // from declare, such as "i"
+	readOnly   bool   // on some path
 }
 
 func (v variable) text() string { return v.value + strings.Join(v.list, " ") }
@@ -58,6 +59,10 @@ const optionOn = "on"
 func (vs variables) exported() variables {
 	out := maps.Clone(vs)
 	maps.DeleteFunc(out, func(_ string, v variable) bool { return !v.exported && !v.unset })
+	for name, v := range out {
+		v.readOnly = false
+		out[name] = v
+	}
 	return out
 }
 
@@ -86,6 +91,10 @@ func (st *state) restore(before *state, names []string) *state {
 	return &state{vars}
 }
 
+// setInJob matches the variables that bash, a scheduler or a launcher sets, so that their defaults do not apply.
+var setInJob = lazyregexp.New(`^(?:(?:SLURM|PBS|LSB|OMPI_COMM_WORLD|PMIX?|BASH)_\w+|BASH(?:PID)?|HOSTNAME|(?:HOST|OS|MACH)TYPE|` +
+	`S?RANDOM|E?UID|PPID|PWD|SECONDS|LINENO|SHLVL)$`)
+
 // get returns a variable of the script, or else of the environment. ok is false if neither knows it.
 func (s *shell) get(name string) (v variable, ok bool) {
 	if n, err := strconv.Atoi(name); err == nil && n > 0 || name == "#" {
@@ -107,7 +116,7 @@ func (s *shell) get(name string) (v variable, ok bool) {
 		return v, true
 	}
 	value, ok := s.lookup(name)
-	if !ok && strings.HasPrefix(name, "SLURM_") { // a job has these, so their defaults do not apply
+	if !ok && setInJob.MatchString(name) {
 		return variable{value: s.undecided(cause{kind: unknownVariable, source: "$" + name}, ""), exported: true}, true
 	}
 	return variable{value: value, exported: ok}, ok
@@ -139,6 +148,13 @@ func (s *shell) store(name string, v variable) {
 	if text := v.text(); len(text) > maxShellValue {
 		v.value, v.list = s.undecided(cause{kind: unsupported, source: "a long value"}, text), nil
 	}
+	if old := s.now.vars[name]; old.readOnly {
+		if v.text() != old.text() || v.unset != old.unset { // bash refuses that, and may skip further commands
+			v.value = s.undecided(cause{kind: unsupported, source: "a change to the read-only " + name}, old.text()+" "+v.text())
+			v.list, v.unset, v.exported = nil, false, v.exported || old.exported
+		}
+		v.readOnly = true
+	}
 	if !v.unset {
 		s.noteAssignment(name, v)
 	}
@@ -161,11 +177,14 @@ func (s *shell) merge(a, b *state) *state {
 	for name := range vars {
 		x, inA := a.vars[name]
 		y, inB := b.vars[name]
+		readOnly := x.readOnly || y.readOnly
 		if inA == inB && x.equal(y) {
+			y.readOnly = readOnly
+			vars[name] = y
 			continue
 		}
 		v := variable{line: max(x.line, y.line), exported: x.exported || y.exported, attributes: cmp.Or(x.attributes, y.attributes)}
-		v.partly = x.partly || y.partly || x.exported != y.exported
+		v.partly, v.readOnly = x.partly || y.partly || x.exported != y.exported, readOnly
 		if x.bodies != nil || y.bodies != nil {
 			isKnown := func(body *syntax.Stmt) bool { return slices.Contains(x.bodies, body) }
 			v.bodies = slices.Concat(x.bodies, slices.DeleteFunc(slices.Clone(y.bodies), isKnown))
