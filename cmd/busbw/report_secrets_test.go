@@ -18,6 +18,10 @@ func TestQuotedLinesOfALogHoldNoSecret(t *testing.T) {
 		"torch.distributed.DistBackendError: NCCL error in: a.cpp:1, unhandled system error " + url,
 		"srun: error: gpu000: task 3: env HF_TOKEN=" + secret + " train.py",
 		rank + "a.cc:1 NCCL WARN {'HF_TOKEN': '" + secret + "', 'RANK': '3'}",
+		"srun: error: gpu000: task 3: train.py --hf-token " + secret + " --steps 3",
+		"srun: error: gpu000: task 3: Command '['train.py', '--api_key', '" + secret + "']' died",
+		rank + "a.cc:1 NCCL WARN HF_TOKEN: " + secret,
+		rank + "a.cc:1 NCCL WARN Authorization: Bearer " + secret,
 		"export NCCL_TOPO_FILE=" + url,
 	} {
 		log := rank + "NCCL INFO NCCL version 2.27.5\n" + line + "\n"

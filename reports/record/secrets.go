@@ -14,6 +14,9 @@ var secretWords = [...]string{"secrets", "tokens", "key", "keys", "credential", 
 var secretEndings = [...]string{"secret", "token", "password", "passwd", "passphrase", "apikey", "accesskey", "secretkey", "authkey",
 	"privatekey"}
 
+// slingshotPrefix begins the variables in which Slurm gives a job step its access to that fabric.
+const slingshotPrefix = "SLINGSHOT_"
+
 // Redacted replaces the value of a secret setting.
 const Redacted = "(redacted)"
 
@@ -61,7 +64,7 @@ func Redact(config map[string]string) map[string]string {
 
 // IsSecret reports whether the name of a setting marks it as secret.
 func IsSecret(name string) bool {
-	if strings.HasPrefix(name, "SLINGSHOT_") { // Slurm gives a job step its access to that fabric in these
+	if strings.HasPrefix(name, slingshotPrefix) {
 		return true
 	}
 	words := strings.FieldsFunc(strings.ToLower(name), func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') })

@@ -12,14 +12,24 @@ import (
 // minSecretBytes is the shortest value that is redacted wherever it stands. Shorter ones would match ordinary numbers.
 const minSecretBytes = 8
 
+// closedValue matches a value that is already redacted, or is in quotes.
+const closedValue = `(\(redacted\)|(?:'[^']*'|\\')+|"(?:[^"\\]|\\.)*")(?:$|[\s,;.)}\]])`
+
 var (
-	// assignment matches a variable up to its value, as shells, nccl.conf, JSON, Python and NCCL's log write it.
-	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|["']: ?| set by environment to )`)
+	// assignment matches a variable up to its value, as shells, nccl.conf, JSON, YAML, Python and NCCL's log write it.
+	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|["']: ?|:[ \t]+| set by environment to )`)
+	// option matches an option up to its argument, on a command line or in a list of arguments.
+	option = lazyregexp.New(`(?:^|[\s"'])--?([A-Za-z][\w-]*)(?:[ \t]+|["'], ?)`)
+	// namesFile matches an option whose argument is only the name of a file.
+	namesFile = lazyregexp.New(`(?i:file|path|dir)$`)
+	// prose matches the beginning of an error message.
+	prose = lazyregexp.New(`^[A-Za-z][a-z]* (?:/|[a-z]+(?:$|[\s:,.]))`)
 	// verbsKey matches the keys of InfiniBand, such as P_Key, which are no secrets.
 	verbsKey = lazyregexp.New(`^(?i:[pqlr]_key)$`)
-	// assignedValue matches a value that is already redacted, or is in quotes. Nothing marks the end of any other value,
-	// so that takes the rest of the line.
-	assignedValue = lazyregexp.New(`^(?:(\(redacted\)|(?:'[^']*'|\\')+|"(?:[^"\\]|\\.)*")(?:$|[\s,;.)}])|(.+))`)
+	// assignedValue matches a value. Without quotes, nothing marks its end, so it takes the rest of the line.
+	assignedValue = lazyregexp.New(`^(?:` + closedValue + `|(.+))`)
+	// argument is like assignedValue, but a value without quotes is one word, and no option.
+	argument = lazyregexp.New(`^(?:` + closedValue + `|([^\s"'-]\S*|["'].+))`)
 	// urlUser matches the user and password of a URL. Proxies are also given without a scheme.
 	urlUser = lazyregexp.New(`(://)\S+@|(^|[\s='"])[\w.%-]+:[^\s/]\S*@`)
 	// urlQuery matches the query and fragment of a URL. Each service has its own name for the token in them.
@@ -76,19 +86,10 @@ func QuoteLine(line string, maxBytes int) (quoted string, isCut bool) {
 }
 
 // mayHoldSecret saves the time of RedactText for most lines. A log can have millions of errors.
-func mayHoldSecret(line string) bool {
-	for _, mark := range [...]string{"=", `":`, "':", " set by environment to "} {
-		for before, rest, ok := strings.Cut(line, mark); ok; before, rest, ok = strings.Cut(rest, mark) {
-			if name := strings.TrimSpace(before); IsSecret(name[strings.LastIndexAny(name, ` "',`)+1:]) {
-				return true
-			}
-		}
-	}
-	return strings.Contains(line, "://")
-}
+var mayHoldSecret = lazyregexp.AnyWord(slices.Concat(secretWords[:], secretEndings[:], []string{slingshotPrefix, "://"})...)
 
 // RedactText returns text without the credentials in URLs, and without the values of secret variables: those that it
-// assigns, and those of env ("NAME=VALUE" strings) wherever they stand. JSON may not stay valid.
+// assigns or passes as options, and those of env ("NAME=VALUE" strings) wherever they stand. JSON may not stay valid.
 func RedactText(text string, env []string) string {
 	var secrets []string
 	for _, kv := range env {
@@ -101,21 +102,54 @@ func RedactText(text string, env []string) string {
 	for _, s := range secrets {
 		text = strings.ReplaceAll(text, s, Redacted)
 	}
+	return redactURLs(redactAfter(redactAfter(text, assignment, assignedLength), option, argumentLength))
+}
+
+// redactAfter redacts the values that follow a secret name, which is the first group of before. length returns how much of
+// the rest is the value.
+func redactAfter(text string, before *lazyregexp.Pattern, length func(name, separator string, rest []byte) int) string {
 	var out strings.Builder
 	for rest := []byte(text); ; {
-		m := assignment.FindSubmatchIndex(rest)
+		m := before.FindSubmatchIndex(rest)
 		if m == nil {
-			return redactURLs(out.String() + string(rest))
+			return out.String() + string(rest)
 		}
-		name := string(rest[m[2]:m[3]])
-		out.Write(rest[:m[1]])
-		rest = rest[m[1]:] // another assignment may follow within a harmless value
+		name, separator := string(rest[m[2]:m[3]]), string(rest[m[3]:m[1]])
 		if !IsSecret(name) || verbsKey.MatchString(name) {
+			out.Write(rest[:m[3]])
+			rest = rest[m[3]:] // another name may follow within a harmless value
 			continue
 		}
-		if value := assignedValue.FindSubmatchIndex(rest); value != nil {
+		out.Write(rest[:m[1]])
+		rest = rest[m[1]:]
+		if n := length(name, separator, rest); n > 0 {
 			out.WriteString(Redacted)
-			rest = rest[max(value[3], value[5]):]
+			rest = rest[n:]
 		}
 	}
+}
+
+// assignedLength returns the length of a variable's value. In "secret: permission denied", there is none.
+func assignedLength(name, separator string, rest []byte) int {
+	if separator[0] == ':' && name != strings.ToUpper(name) && prose.Match(rest) {
+		return 0
+	}
+	return valueLength(assignedValue, rest)
+}
+
+// argumentLength returns the length of an option's argument. That of --secret-file is no secret.
+func argumentLength(name, _ string, rest []byte) int {
+	if namesFile.MatchString(name) {
+		return 0
+	}
+	return valueLength(argument, rest)
+}
+
+// valueLength returns where the first or second group of value ends.
+func valueLength(value *lazyregexp.Pattern, rest []byte) int {
+	m := value.FindSubmatchIndex(rest)
+	if m == nil {
+		return 0
+	}
+	return max(m[3], m[5])
 }

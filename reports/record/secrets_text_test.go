@@ -17,6 +17,13 @@ func TestRedactText(t *testing.T) {
 		"A_KEY = two words\nB=1":                            "A_KEY = (redacted)\nB=1",
 		"A_KEY='never closed\nB=1":                          "A_KEY=(redacted)\nB=1",
 		"run --api_token=a b\nNCCL_my_Password=c":           "run --api_token=(redacted)\nNCCL_my_Password=(redacted)",
+		"a.py --hf-token hf_a --steps 3":                    "a.py --hf-token (redacted) --steps 3",
+		"a.py --password 'a b' -token\tc":                   "a.py --password (redacted) -token\t(redacted)",
+		`['a.py', '--api-key', 'a b', '-v']`:                `['a.py', '--api-key', (redacted), '-v']`,
+		"TOKEN: correct horse\nnext":                        "TOKEN: (redacted)\nnext",
+		"password: hunter":                                  "password: (redacted)",
+		"X-Api-Key:  a1 b":                                  "X-Api-Key:  (redacted)",
+		"Authorization: Bearer sk-a":                        "Authorization: (redacted)",
 		"A_KEY='a'b c":                                      "A_KEY=(redacted)",
 		"A_KEY=(redacted) B=1":                              "A_KEY=(redacted) B=1",
 		"FI_PROXY=http://me:p@s/s#1@host:80/x B=1":          "FI_PROXY=http://(redacted)@host:80/x B=1",
@@ -28,6 +35,8 @@ func TestRedactText(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
+		"a.py --use-auth-token --secret-file /etc/key --tokenizer gpt2 a-token b",
+		"reading the secret: open /etc/busbw/key: no such file, auth: Invalid credential, P_Key: 0x7fff",
 		"12 ranks in /usr/local/bin, P_Key=0x7fff, KEY= ",
 		"see https://example.org/a, root@gpu-01:22, golang.org/x/sys@v0.1.0/unix/a.go:12 on 0000:19:00.0",
 	} {
@@ -81,6 +90,7 @@ func FuzzRedactText(f *testing.F) {
 		line, word := strings.ReplaceAll(value, "\n", " "), strings.Join(strings.Fields(value), "")
 		for _, text := range []string{
 			"A_KEY=" + line, "A_KEY='" + strings.ReplaceAll(value, "'", `'\''`) + "' B=1", "to http://me:" + word + "@host",
+			"A_KEY: " + line, "a --hf-token '" + strings.ReplaceAll(value, "'", `'\''`) + "' b",
 		} {
 			if got := RedactText(text, nil); strings.Contains(got, "hidden") && !strings.Contains(word, "=") {
 				t.Errorf("%q became %q", text, got)
