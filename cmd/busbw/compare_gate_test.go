@@ -299,7 +299,7 @@ func TestGateDoesNotPassALogThatStops(t *testing.T) {
 	const timeLimit = "slurmstepd: error: *** STEP 7.0 ON gpu00 CANCELLED AT 2026-12-01T10:00:00 DUE TO TIME LIMIT ***\n"
 	t.Chdir(t.TempDir())
 	random := rand.New(rand.NewPCG(5, 6))
-	for dir, ends := range map[string][]string{"whole": nil, "silent": {""}, "limit": {timeLimit}} {
+	for dir, ends := range map[string][]string{"whole": nil, "silent": {""}, "limit": {timeLimit}, "both": {timeLimit, ""}} {
 		for launch := range 10 {
 			n := wholeTest()
 			if launch < len(ends) {
@@ -311,6 +311,7 @@ func TestGateDoesNotPassALogThatStops(t *testing.T) {
 	expectGate(t, "a silent stop", exitFail, "", "whole", "silent")
 	expectGate(t, "a time limit", exitOK, "", "whole", "limit")
 	expectGate(t, "a time limit excuses no silent stop", exitFail, "", "limit", "silent")
+	expectGate(t, "nor does one in another log", exitFail, "", "limit", "both")
 	expectGate(t, "both stop alike", exitOK, "", "old=silent", "new=silent")
 	expectGate(t, "only the baseline stops", exitOK, "", "silent", "whole")
 }

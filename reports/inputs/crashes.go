@@ -66,7 +66,8 @@ func readLaunches(path string, skip []fs.FileInfo) (*Set, error) {
 
 func (f *File) isListedLog() bool { return !f.Named && !f.Text.Own }
 
-// markFailedLogs marks the samples of all files if a log failed, because that may lack whole tests.
+// markFailedLogs marks the samples of all files if a log failed, because that may lack whole tests. Only its own log
+// explains why a test was cut.
 func markFailedLogs(files []File, pool *compare.Pool) {
 	var ends imports.Ends
 	for _, f := range files {
@@ -78,7 +79,16 @@ func markFailedLogs(files []File, pool *compare.Pool) {
 		return
 	}
 	for _, f := range files {
-		pool.Edit(f.launches.samples, ends.MarkFailed)
+		hasFailed := !f.Text.Own && failureOf(f.Text, nil) != ""
+		pool.Edit(f.launches.samples, func(results []record.Result) {
+			unmarked := slices.Clone(results)
+			ends.MarkFailed(results)
+			for i, r := range unmarked {
+				if r.Stated != nil && r.Stated.Cut && !hasFailed {
+					results[i] = r
+				}
+			}
+		})
 	}
 }
 
