@@ -170,30 +170,77 @@ func TestACrashBeforeATestIsALaunchOfItsOwn(t *testing.T) {
 // Slurm calls much an error that a job survives. The first line is from github.com/NVIDIA/deepops/issues/1179.
 func TestSlurmFailsALogOnlyIfSomethingEndedOrNothingRan(t *testing.T) {
 	for line, hasEnded := range map[string]bool{
-		"slurmstepd: error: couldn't chdir to `/work': No such file or directory: going to /tmp instead": false,
-		"slurmstepd: error: Unable to create TMPDIR [/scratch]: Permission denied":                       false,
-		"srun: error: ioctl(TIOCGWINSZ): Inappropriate ioctl for device":                                 false,
-		"srun: error: gpu1: tasks 0-7: Exited with exit code 1":                                          true,
-		"srun: error: Unable to create step for job 7: More processors requested than permitted":         true,
-		"srun: error: Application launch failed: Socket timed out on send/recv operation":                true,
-		"srun: error: Node failure on gpu1":                                                              true,
-		"slurmstepd: error: Detected 1 oom_kill event in StepId=7.0.":                                    true,
+		"slurmstepd: error: couldn't chdir to `/work': No such file or directory: going to /tmp instead":      false,
+		"slurmstepd: error: Unable to create TMPDIR [/scratch]: Permission denied":                            false,
+		"srun: error: ioctl(TIOCGWINSZ): Inappropriate ioctl for device":                                      false,
+		"srun: error: gpu1: tasks 0-7: Exited with exit code 1":                                               true,
+		"srun: error: Unable to create step for job 7: More processors requested than permitted":              true,
+		"srun: error: Application launch failed: Socket timed out on send/recv operation":                     true,
+		"srun: error: Ignoring --x11 option for a job step within an existing job.":                           false,
+		"srun: error: SLURM_JOB_NUM_NODES environment variable conflicts with allocated node count (2 != 4).": false,
+		"srun: error: Only allocated 2 nodes asked for 4":                                                     true,
+		"srun: error: task 3 launch failed: Unspecified error":                                                true,
+		"srun: error: timeout waiting for task launch, started 8 of 16 tasks":                                 true,
+		"srun: error: Invalid MPI type 'pmix', --mpi=list for acceptable types":                               true,
+		"srun: error: Slurm job 7 has expired":                                                                true,
+		"srun: error: Cannot communicate with node 1.  Aborting job.":                                         true,
+		"srun: fatal: Failed to broadcast 'a'. Step launch aborted.":                                          true,
+		"slurmstepd: error: *** STEP 7.0 ON gpu1 FAILED (non-zero exit code or other failure mode) ***":       true,
+		"srun: error: Node failure on gpu1":                                                                   true,
+		"slurmstepd: error: Detected 1 oom_kill event in StepId=7.0.":                                         true,
 	} {
 		line += "\n"
 		for log, want := range map[string]bool{line: true, line + wholeLog: hasEnded, wholeLog + line: hasEnded} {
-			path := filepath.Join(t.TempDir(), "job.log")
-			if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			set, err := Read([]string{path}, Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			results, failure := set.Files[0].Results()
-			hasCrashed := slices.ContainsFunc(results, func(r record.Result) bool { return r.Stated.Crash != "" })
-			if failure != "" != want || hasCrashed && !want {
-				t.Errorf("failure %q, crashed: %v, in\n%s", failure, hasCrashed, log)
-			}
+			expectFailure(t, log, want)
 		}
+	}
+}
+
+// expectFailure checks whether a log has failed. No launch of one that has not may have crashed.
+func expectFailure(t *testing.T, log string, want bool) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "job.log")
+	if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	set, err := Read([]string{path}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	results, failure := set.Files[0].Results()
+	hasCrashed := slices.ContainsFunc(results, func(r record.Result) bool { return r.Stated != nil && r.Stated.Crash != "" })
+	if failure != "" != want || hasCrashed && !want {
+		t.Errorf("failure %q, crashed: %v, in\n%s", failure, hasCrashed, log)
+	}
+}
+
+// A launcher's pod retries until the workers' sshd listens. In a loop over nodes, the same line is all that a dead one leaves.
+func TestARefusedConnectionFailsALogOnlyIfItKeptATestFromRunning(t *testing.T) {
+	refusedBy := func(host string) string { return "ssh: connect to host " + host + " port 22: Connection refused\n" }
+	const noDaemons = "ORTE was unable to reliably start one or more daemons.\n"
+	const service = "ConnectionRefusedError: [Errno 111] Connection refused\n"
+	const perftest = "RDMA_Write BW Test\n#bytes #iterations BW peak[Gb/sec] BW average[Gb/sec] MsgRate[Mpps]\n65536 5000 390.1 390.0 0.74\n"
+	const initialized = "gpu00:10:10 [0] NCCL INFO comm 0x1 rank 0 nranks 2 cudaDev 0 busId 18000 - Init COMPLETE\n"
+	for log, want := range map[string]bool{
+		refusedBy("gpu01") + wholeLog: false,
+		"$ mpirun ./all_reduce_perf -b 1M -e 2M -f 2\n" + refusedBy("gpu01") + wholeLog: false,
+		perftest:                          false,
+		refusedBy("192.0.2.1") + perftest: true,
+		wholeLog + "[proxy:0:1@gpu02] HYDU_sock_connect (sock.c:145): unable to connect (Connection refused)\n": true,
+		refusedBy("gpu01") + cutLog: false,
+		refusedBy("gpu01.job.default.svc") + refusedBy("gpu00.job.default.svc") + wholeLog: false,
+		refusedBy("192.0.2.1") + wholeLog:                                                  false,
+		service + wholeLog + service:                                                       false,
+		refusedBy("gpu01"):                                                                 true,
+		service:                                                                            true,
+		refusedBy("gpu02") + wholeLog:                                                      true,
+		refusedBy("gpu02") + initialized + wholeLog:                                        true,
+		refusedBy("gpu01") + refusedBy("gpu02") + wholeLog:                                 true,
+		wholeLog + refusedBy("gpu01"):                                                      true,
+		wholeLog + refusedBy("192.0.2.1"):                                                  true,
+		refusedBy("192.0.2.1") + noDaemons + wholeLog:                                      true,
+		wholeLog + "Couldn't connect to gpu02:18515\n":                                     true,
+	} {
+		expectFailure(t, log, want)
 	}
 }

@@ -31,7 +31,9 @@ const (
 	failCompletion
 	failConnect
 	failLauncher
-	failSlurm // an error of Slurm that does not say that anything has ended, such as a missing working directory
+	failSlurm   // an error of Slurm that does not say that anything has ended, such as a missing working directory
+	failSSH     // a refused connection, which a launcher may try again
+	failRefused // a refused connection of any other program
 	failRow
 )
 
@@ -61,6 +63,10 @@ var failureMessages = []struct {
 	{"Unable to open file descriptor for socket connection", failConnect, "the peer is not running, or its port is blocked"},
 	{"mpirun detected", failLauncher, ""},
 	{"mpirun noticed that process", failLauncher, ""},
+	{"RTE was unable to reliably start", failLauncher, ""},
+	{"HYDU_sock_connect", failLauncher, ""},
+	{"unable to run bstrap_proxy", failLauncher, ""},
+	{"srun: fatal", failLauncher, ""},
 	{"srun: error", failSlurm, ""},
 	{"slurmstepd: error", failSlurm, ""},
 	{"MPI_ABORT", failLauncher, ""},
@@ -68,7 +74,7 @@ var failureMessages = []struct {
 	{"RTE has lost communication", failLauncher, ""},
 	{"CANCELLED AT", failLauncher, ""},
 	{"(core dumped)", failSegv, ""},
-	{"Connection refused", failConnect, "the peer is not running, or its address is unreachable"},
+	{"Connection refused", failRefused, "the peer is not running, or its address is unreachable"},
 }
 
 // failures collects the failures of a job.
@@ -90,8 +96,9 @@ type failure struct {
 	kind   failureKind
 	text   string // of the first message
 	line   int
+	last   int // the line of the last message
 	remedy string
-	cause  string // if the messages have a known one
+	cause  string // if the messages have a known one; for failSSH, the host
 	host   string // that the first message names, or ""
 	count  int
 	who    []string // ranks or hosts, in order
@@ -102,9 +109,6 @@ var (
 	// "srun: error: n1: task 3: Killed", "… rank 3 with PID 9 on node n1 exited", "Node failure on n1" and "[n1:9] Signal: …"
 	launchersHost = lazyregexp.New(`srun: error: ([\w.-]+): tasks? | on node ([\w.-]+) exited|Node failure on ([\w.-]+)` +
 		`|^\[([\w.-]+):\d+[\]:]`)
-	// slurmEnd matches the errors with which Slurm says that a task, step or job has ended, or did not start.
-	slurmEnd = lazyregexp.New(`: tasks? \d|CANCELLED|Node failure|oom.kill|execve\(\)|(?:Task|Application) launch` +
-		`|Unable to (?:create (?:job )?step|allocate resources|confirm allocation)|Timed out waiting for job step`)
 	// A frame of glibc's backtraces, as Open MPI and UCX print them. The innermost ones are the signal handler's and the C library's.
 	stackFrame   = lazyregexp.New(`\d\]? +\S*/([\w.+-]{1,80})(?:\(\S*\))? ?\[0x`)
 	handlerFrame = lazyregexp.New(`^lib(?:c|pthread|ucs)[.-]`)
@@ -135,11 +139,8 @@ func (s *Reader) parseFailure(t []byte) bool {
 		}
 	}
 	for _, message := range failureMessages {
-		if !contains(t, message.text) || message.kind == failConnect && nccllog.IsFailedAttempt(string(t)) {
+		if !contains(t, message.text) || message.kind == failRefused && nccllog.IsFailedAttempt(string(t)) {
 			continue
-		}
-		if message.kind == failSlurm && slurmEnd.Match(t) {
-			message.kind = failLauncher
 		}
 		who, host := "", ""
 		if s.Label != "" {
@@ -151,7 +152,7 @@ func (s *Reader) parseFailure(t []byte) bool {
 		} else if m := launchersHost.FindSubmatch(t); m != nil {
 			host = string(slices.Concat(m[1:]...))
 		}
-		f.add(failure{kind: message.kind, remedy: message.remedy, line: s.LineNo, host: host}, t, who)
+		f.add(f.refine(failure{kind: message.kind, remedy: message.remedy, line: s.LineNo, host: host}, t), t, who)
 		return true
 	}
 	return false
@@ -161,7 +162,7 @@ func (s *Reader) parseFailure(t []byte) bool {
 func (f *failures) add(message failure, t []byte, who string) {
 	const maxWho, maxText = 16, 300
 	message.text, _ = record.QuoteLine(string(t), maxText)
-	if message.kind != failSlurm {
+	if message.kind != failSlurm && message.kind != failSSH {
 		f.endTest(message)
 	}
 	if e, ok := hardware.CUDAErrorIn(message.text); ok {
@@ -173,7 +174,7 @@ func (f *failures) add(message failure, t []byte, who string) {
 		f.kinds = append(f.kinds, message)
 	}
 	k := &f.kinds[i]
-	k.count++
+	k.count, k.last = k.count+1, message.line
 	if who != "" && len(k.who) < maxWho && !slices.Contains(k.who, who) {
 		k.who = append(k.who, who)
 	}
@@ -188,7 +189,7 @@ func (f *failures) endTest(message failure) {
 	if message.kind != failRegistration && (f.first == "" || f.fromLauncher && message.kind != failLauncher) {
 		f.first, f.fromLauncher = message.text, message.kind == failLauncher
 	}
-	if message.kind != failRegistration && message.kind != failConnect {
+	if message.kind != failRegistration && message.kind != failConnect && message.kind != failRefused {
 		f.fatal = cmp.Or(f.fatal, message.text)
 	}
 	if message.kind != failLauncher && message.kind != failRegistration && len(f.messages) < parser.MaxHosts {
@@ -205,18 +206,11 @@ var exitMeanings = map[string]string{
 // Report adds the job's failures and what NCCL's log shows to the findings of s. Call it after all runs have finished.
 func (j *Job) Report(s *parser.Sink) {
 	j.NCCL.End()
-	if j.NCCL.Initialized() { // the ranks did connect, and training jobs also talk to other services
-		isRefusal := func(f failure) bool { return f.kind == failConnect }
-		j.failures.kinds = slices.DeleteFunc(j.failures.kinds, isRefusal)
-		j.failures.messages = slices.DeleteFunc(j.failures.messages, isRefusal)
-	}
 	hasRows := slices.ContainsFunc(s.Runs, func(w parser.TestRun) bool { return w.Rows > 0 || w.State == parser.Summary })
 	if hasRows {
 		j.NCCL.SetHasRows()
 	}
-	if hasRows || j.NCCL.Initialized() {
-		j.failures.kinds = slices.DeleteFunc(j.failures.kinds, func(f failure) bool { return f.kind == failSlurm })
-	}
+	j.dropSurvived(s.Runs, hasRows)
 	incomplete := slices.ContainsFunc(s.Runs,
 		func(w parser.TestRun) bool {
 			return w.State == parser.NoSummary || w.State == parser.Failed || w.State == parser.Hang
