@@ -96,8 +96,8 @@ type reading struct {
 	commands   []command
 	causes     []cause
 	causeIndex map[cause]int
-	assigned   map[string]int // the last line that assigned each setting
-	twice      error          // the first setting that got two values without export
+	assigned   variables // the last assignment of each setting; unset if only its line is known
+	twice      error     // the first setting that got two values without export
 	notes      []string
 	noted      map[string]bool // subjects of the notes
 	incomplete bool            // other files may add settings
@@ -109,7 +109,7 @@ type reading struct {
 }
 
 func newReading(lookup func(string) (string, bool)) *reading {
-	return &reading{lookup: lookup, causeIndex: map[cause]int{}, assigned: map[string]int{}, noted: map[string]bool{}}
+	return &reading{lookup: lookup, causeIndex: map[cause]int{}, assigned: variables{}, noted: map[string]bool{}}
 }
 
 var (
@@ -146,8 +146,12 @@ func (r *reading) read(text string) (jobs []command, err error) {
 		return nil, fmt.Errorf("more than %d different commands", maxVariants)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.assigned)) {
-		if !slices.ContainsFunc(jobs, func(c command) bool { return c.settings[name].line > 0 }) {
-			r.note(r.assigned[name], name, "is ignored: it is not in the environment of the job's command")
+		last := r.assigned[name]
+		hasIt := func(c command) bool {
+			return c.settings[name].line > 0 && (last.unset || c.settings[name].value == last.value)
+		}
+		if !slices.ContainsFunc(jobs, hasIt) {
+			r.note(last.line, name, "is ignored: it is not in the environment of the job's command")
 		}
 	}
 	return jobs, nil
@@ -222,7 +226,7 @@ func (r *reading) noteAssignment(name string, v variable) {
 	case slices.Contains(Reserved, name):
 		r.note(v.line, name, "is ignored: busbw sets it itself")
 	case isSetting(name):
-		r.assigned[name] = v.line
+		r.assigned[name] = v
 	case strings.HasPrefix(name, "NCCL_") && v.exported:
 		r.note(v.line, name, "is ignored: NCCL does not read it")
 	case advice != "":

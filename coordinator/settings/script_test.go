@@ -167,8 +167,9 @@ func TestUnsetRemovesAnInheritedSetting(t *testing.T) {
 
 func TestUnreadSettingsAreNoted(t *testing.T) {
 	for text, want := range map[string]string{
-		"module load nccl":                              "other files",
-		"#!/bin/bash\nNCCL_A=1\nsrun a":                 "line 2: NCCL_A is ignored",
+		"module load nccl":              "other files",
+		"#!/bin/bash\nNCCL_A=1\nsrun a": "line 2: NCCL_A is ignored",
+		"export NCCL_A=1\nsrun a_perf\nexport NCCL_A=2\npython a.py": "line 3: NCCL_A is ignored",
 		"envFrom:":                                      "other files",
 		"source ./nccl-env.sh":                          "other files",
 		"export FI_PROVIDER=efa":                        "only with --engine nccl",

@@ -224,7 +224,7 @@ func (s *shell) exportList(l *launch, list string) {
 func (s *shell) checkUnread(l *launch, word string) {
 	for _, name := range s.settingsNamedIn(word) {
 		if !l.mayBeJob {
-			s.assigned[name] = l.line // for a note, unless it reaches the job otherwise
+			s.assigned[name] = variable{line: l.line, unset: true} // for a note, unless it reaches the job otherwise
 			continue
 		}
 		value := word
