@@ -17,7 +17,7 @@ const closedValue = `(\(redacted\)|(?:'[^']*'|\\')+|"(?:[^"\\]|\\.)*")(?:$|[\s,;
 
 var (
 	// assignment matches a variable up to its value, as shells, nccl.conf, JSON, YAML, Python and NCCL's log write it.
-	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|["']: ?|:[ \t]+| set by environment to )`)
+	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|\\*["'][:,] ?|:[ \t]+|, value: | set by environment to )`)
 	// option matches an option up to its argument, on a command line or in a list of arguments.
 	option = lazyregexp.New(`(?:^|[\s"'])--?([A-Za-z][\w-]*)(?:[ \t]+|["'], ?)`)
 	// namesFile matches an option whose argument is only the name of a file.
