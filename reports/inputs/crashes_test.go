@@ -59,17 +59,9 @@ func TestLoadNamesTheFailureOfAJob(t *testing.T) {
 	for log, want := range map[string]struct{ hasFailure, hasCrashed bool }{
 		wholeLog: {}, wholeLog + segfault: {true, true}, cutLog + timeLimit: {true, false},
 	} {
-		path := filepath.Join(t.TempDir(), "job.log")
-		if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		set, err := Read([]string{path}, Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		results, failure := set.Files[0].Results()
+		results, failure := readLog(t, log).Files[0].Results()
 		if (failure != "") != want.hasFailure || (results[0].Stated.Crash != "") != want.hasCrashed {
-			t.Errorf("failure %q, %v; expected %+v of\n%s", failure, err, want, log)
+			t.Errorf("failure %q; expected %+v of\n%s", failure, want, log)
 		}
 	}
 }
@@ -146,15 +138,7 @@ func TestACrashBeforeATestIsALaunchOfItsOwn(t *testing.T) {
 		segfault + cutLog:                                            {true},
 		timeLimit + wholeLog:                                         {false},
 	} {
-		path := filepath.Join(t.TempDir(), "job.log")
-		if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		set, err := Read([]string{path}, Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		results, _ := set.Files[0].Results()
+		results, _ := readLog(t, log).Files[0].Results()
 		var got []bool
 		for i, r := range results {
 			if i == 0 || r.Run != results[i-1].Run {
@@ -196,8 +180,7 @@ func TestSlurmFailsALogOnlyIfSomethingEndedOrNothingRan(t *testing.T) {
 	}
 }
 
-// expectFailure checks whether a log has failed. No launch of one that has not may have crashed.
-func expectFailure(t *testing.T, log string, want bool) {
+func readLog(t *testing.T, log string) *Set {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "job.log")
 	if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
@@ -207,7 +190,13 @@ func expectFailure(t *testing.T, log string, want bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	results, failure := set.Files[0].Results()
+	return set
+}
+
+// expectFailure checks whether a log has failed. No launch of one that has not may have crashed.
+func expectFailure(t *testing.T, log string, want bool) {
+	t.Helper()
+	results, failure := readLog(t, log).Files[0].Results()
 	hasCrashed := slices.ContainsFunc(results, func(r record.Result) bool { return r.Stated != nil && r.Stated.Crash != "" })
 	if failure != "" != want || hasCrashed && !want {
 		t.Errorf("failure %q, crashed: %v, in\n%s", failure, hasCrashed, log)
@@ -215,32 +204,68 @@ func expectFailure(t *testing.T, log string, want bool) {
 }
 
 // A launcher's pod retries until the workers' sshd listens. In a loop over nodes, the same line is all that a dead one leaves.
-func TestARefusedConnectionFailsALogOnlyIfItKeptATestFromRunning(t *testing.T) {
-	refusedBy := func(host string) string { return "ssh: connect to host " + host + " port 22: Connection refused\n" }
+func TestSSHFailsALogOnlyIfItKeptATestFromRunning(t *testing.T) {
 	const noDaemons = "ORTE was unable to reliably start one or more daemons.\n"
-	const service = "ConnectionRefusedError: [Errno 111] Connection refused\n"
-	const perftest = "RDMA_Write BW Test\n#bytes #iterations BW peak[Gb/sec] BW average[Gb/sec] MsgRate[Mpps]\n65536 5000 390.1 390.0 0.74\n"
 	const initialized = "gpu00:10:10 [0] NCCL INFO comm 0x1 rank 0 nranks 2 cudaDev 0 busId 18000 - Init COMPLETE\n"
-	for log, want := range map[string]bool{
-		refusedBy("gpu01") + wholeLog: false,
-		"$ mpirun ./all_reduce_perf -b 1M -e 2M -f 2\n" + refusedBy("gpu01") + wholeLog: false,
-		perftest:                          false,
-		refusedBy("192.0.2.1") + perftest: true,
-		wholeLog + "[proxy:0:1@gpu02] HYDU_sock_connect (sock.c:145): unable to connect (Connection refused)\n": true,
-		refusedBy("gpu01") + cutLog: false,
-		refusedBy("gpu01.job.default.svc") + refusedBy("gpu00.job.default.svc") + wholeLog: false,
-		refusedBy("192.0.2.1") + wholeLog:                                                  false,
-		service + wholeLog + service:                                                       false,
-		refusedBy("gpu01"):                                                                 true,
-		service:                                                                            true,
-		refusedBy("gpu02") + wholeLog:                                                      true,
-		refusedBy("gpu02") + initialized + wholeLog:                                        true,
-		refusedBy("gpu01") + refusedBy("gpu02") + wholeLog:                                 true,
-		wholeLog + refusedBy("gpu01"):                                                      true,
-		wholeLog + refusedBy("192.0.2.1"):                                                  true,
-		refusedBy("192.0.2.1") + noDaemons + wholeLog:                                      true,
-		wholeLog + "Couldn't connect to gpu02:18515\n":                                     true,
+	const command = "$ mpirun ./all_reduce_perf -b 1M -e 2M -f 2\n"
+	onOneNode := strings.ReplaceAll(wholeLog, "gpu00 device 0", "gpu01 device 1")
+	for _, form := range []string{
+		"ssh: connect to host %s port 22: Connection refused\n", "ssh: connect to host %s port 22: No route to host\n",
+		"ssh: Could not resolve hostname %s: Name or service not known\n", "root@%s: Permission denied (publickey).\n",
 	} {
-		expectFailure(t, log, want)
+		ssh := func(host string) string { return fmt.Sprintf(form, host) }
+		for log, want := range map[string]bool{
+			ssh("gpu01") + onOneNode:                      false,
+			ssh("gpu01.job.default.svc") + onOneNode:      false,
+			command + ssh("gpu01") + wholeLog:             false,
+			ssh("gpu01") + cutLog:                         false,
+			ssh("192.0.2.1") + ssh("worker-1") + wholeLog: false,
+			ssh("gpu01"):                            true,
+			ssh("gpu02") + onOneNode:                true,
+			ssh("192.0.2.1") + onOneNode:            true,
+			ssh("gpu02") + initialized + onOneNode:  true,
+			ssh("gpu01") + ssh("gpu02") + onOneNode: true,
+			wholeLog + ssh("gpu01"):                 true,
+			ssh("gpu02") + noDaemons + wholeLog:     true,
+			ssh("gpu02") + perftestLog:              true,
+		} {
+			expectFailure(t, log, want)
+		}
+		for host, want := range map[string]bool{"gpu01": false, "gpu02": true} {
+			findings := readLog(t, ssh(host)+wholeLog).Ends.Findings()
+			warns := func(f record.Finding) bool { return f.Verdict == record.Warn && strings.Contains(f.Got, host) }
+			if slices.ContainsFunc(findings, warns) != want {
+				t.Errorf("after %q: %+v", ssh(host), findings)
+			}
+		}
+	}
+}
+
+const perftestLog = "RDMA_Write BW Test\n#bytes #iterations BW peak[Gb/sec] BW average[Gb/sec] MsgRate[Mpps]\n65536 5000 390.1 390.0 0.74\n"
+
+// The messages are those of Open MPI's help files, Hydra, OpenSSH, pam_slurm_adopt and bash.
+func TestAWholeTestHidesNoLaunchThatDidNotStart(t *testing.T) {
+	for line, want := range map[string]bool{
+		"There are not enough slots available in the system to satisfy the 16":                       true,
+		"mpirun was unable to launch the specified application as it could not access":               true,
+		"mpirun was unable to start the specified application as it encountered an":                  true,
+		"mpirun was unable to find the specified executable file, and therefore":                     true,
+		"Open RTE was unable to open the hostfile:":                                                  true,
+		"[proxy:0:1@gpu02] HYDU_sock_connect (sock.c:145): unable to connect (Connection refused)":   true,
+		"[proxy:0:1@gpu02] HYDU_create_process (launch.c:73): execvp error on file a (No such file)": true,
+		"Host key verification failed.":                                                              true,
+		"Access denied by pam_slurm_adopt: you have no active jobs on this node":                     true,
+		"bash: line 1: /opt/all_reduce_perf: No such file or directory":                              true,
+		"bash: all_reduce_perf: command not found":                                                   true,
+		"Couldn't connect to gpu02:18515":                                                            true,
+		"ConnectionRefusedError: [Errno 111] Connection refused":                                     false,
+		"cat: /etc/nccl.conf: No such file or directory":                                             false,
+	} {
+		expectFailure(t, wholeLog+line+"\n", want)
+	}
+	expectFailure(t, perftestLog, false)
+	findings := readLog(t, "[proxy:0:1@gpu02] HYDU_sock_connect (sock.c:145): unable to connect\n").Ends.Findings()
+	if len(findings) != 1 || !strings.Contains(findings[0].Remedy, "gpu02") {
+		t.Errorf("Hydra's host is not named: %+v", findings)
 	}
 }

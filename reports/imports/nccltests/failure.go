@@ -32,10 +32,12 @@ const (
 	failConnect
 	failLauncher
 	failSlurm   // an error of Slurm that does not say that anything has ended, such as a missing working directory
-	failSSH     // a refused connection, which a launcher may try again
+	failSSH     // ssh did not reach a host, and a launcher may try again
 	failRefused // a refused connection of any other program
 	failRow
 )
+
+const noProgramRemedy = "install the test at the same path on every node"
 
 // failureMessages lists the lines with which tests and launchers report a failure. The first match counts.
 // A remedy applies only if the table of causes in package nccllog does not know the line.
@@ -55,6 +57,8 @@ var failureMessages = []struct {
 	{"Invalid number of GPUs", failGPUCount, ""},
 	{"Segmentation fault", failSegv, ""},
 	{"_perf: error while loading shared libraries", failUsage, "add that library's directory to LD_LIBRARY_PATH on every node"},
+	{"_perf: No such file or directory", failUsage, noProgramRemedy},
+	{"_perf: command not found", failUsage, noProgramRemedy},
 	{"CUDA DMA-BUF cannot be used without CUDA", failUsage, "wrong order of options: --use_cuda before --use_cuda_dmabuf"},
 	{"Couldn't allocate MR", failRegistration, ""},
 	{"Failed status", failCompletion, "a work request failed: the peer, the path or the memory is gone"},
@@ -63,8 +67,14 @@ var failureMessages = []struct {
 	{"Unable to open file descriptor for socket connection", failConnect, "the peer is not running, or its port is blocked"},
 	{"mpirun detected", failLauncher, ""},
 	{"mpirun noticed that process", failLauncher, ""},
-	{"RTE was unable to reliably start", failLauncher, ""},
+	{"RTE was unable to", failLauncher, ""},
+	{"application as it could not access", failLauncher, noProgramRemedy},
+	{"was unable to launch the specified application", failLauncher, ""},
+	{"was unable to start the specified application", failLauncher, ""},
+	{"was unable to find the specified executable", failLauncher, ""},
+	{"There are not enough slots", failLauncher, ""},
 	{"HYDU_sock_connect", failLauncher, ""},
+	{"execvp error on file", failLauncher, noProgramRemedy},
 	{"unable to run bstrap_proxy", failLauncher, ""},
 	{"srun: fatal", failLauncher, ""},
 	{"srun: error", failSlurm, ""},
@@ -74,6 +84,11 @@ var failureMessages = []struct {
 	{"RTE has lost communication", failLauncher, ""},
 	{"CANCELLED AT", failLauncher, ""},
 	{"(core dumped)", failSegv, ""},
+	{"ssh: connect to host", failSSH, "check that the node is up, and that its sshd is running"},
+	{"ssh: Could not resolve hostname", failSSH, "check the name of the node"},
+	{"Permission denied (publickey", failSSH, ""},
+	{"Host key verification failed", failSSH, ""},
+	{"Access denied by pam_slurm_adopt", failSSH, "start the test within a Slurm job on that node"},
 	{"Connection refused", failRefused, "the peer is not running, or its address is unreachable"},
 }
 
@@ -106,9 +121,10 @@ type failure struct {
 
 var (
 	failingHost = lazyregexp.New(`^\s*([\w.-]+): Test `)
-	// "srun: error: n1: task 3: Killed", "… rank 3 with PID 9 on node n1 exited", "Node failure on n1" and "[n1:9] Signal: …"
+	// "srun: error: n1: task 3: Killed", "… rank 3 with PID 9 on node n1 exited", "Node failure on n1", Hydra's "[proxy:0:1@n1]"
+	// and "[n1:9] Signal: …"
 	launchersHost = lazyregexp.New(`srun: error: ([\w.-]+): tasks? | on node ([\w.-]+) exited|Node failure on ([\w.-]+)` +
-		`|^\[([\w.-]+):\d+[\]:]`)
+		`|^\[proxy[\d:]*@([\w.-]+)\]|^\[([\w.-]+):\d+[\]:]`)
 	// A frame of glibc's backtraces, as Open MPI and UCX print them. The innermost ones are the signal handler's and the C library's.
 	stackFrame   = lazyregexp.New(`\d\]? +\S*/([\w.+-]{1,80})(?:\(\S*\))? ?\[0x`)
 	handlerFrame = lazyregexp.New(`^lib(?:c|pthread|ucs)[.-]`)
@@ -116,7 +132,7 @@ var (
 
 // namesFailedProgram reports whether a line is a message of the shell or the loader, which looks like the test's command.
 func namesFailedProgram(t []byte) bool {
-	return contains(t, "_perf") && contains(t, "Segmentation fault", "(core dumped)", "error while loading")
+	return contains(t, "_perf") && contains(t, "Segmentation fault", "(core dumped)", "error while loading", "No such file", "not found")
 }
 
 // parseFailure handles a line that reports a failure, and reports whether t was one.
@@ -210,7 +226,7 @@ func (j *Job) Report(s *parser.Sink) {
 	if hasRows {
 		j.NCCL.SetHasRows()
 	}
-	j.dropSurvived(s.Runs, hasRows)
+	doubts := j.dropSurvived(s.Runs, hasRows)
 	incomplete := slices.ContainsFunc(s.Runs,
 		func(w parser.TestRun) bool {
 			return w.State == parser.NoSummary || w.State == parser.Failed || w.State == parser.Hang
@@ -226,6 +242,9 @@ func (j *Job) Report(s *parser.Sink) {
 		s.Findings = append(s.Findings, f)
 	}
 	s.Findings = append(s.Findings, reports...)
+	if len(doubts) > 0 {
+		s.Findings = append(s.Findings, doubts[0].unlistedHostFinding(s.Name))
+	}
 	hasFailed := record.Worst(s.Findings) == record.Fail || slices.ContainsFunc(sliceutil.Pointers(s.Runs), (*parser.TestRun).Bad)
 	j.Parts = j.NCCL.Parts(s.Name, hasFailed, singleNode(s.Runs))
 	s.Findings = append(s.Findings, j.NCCL.Findings(s.Name, singleNode(s.Runs), s.Findings...)...)
