@@ -20,6 +20,8 @@ var (
 	assignment = lazyregexp.New(`\b([A-Za-z][A-Za-z0-9_]*)(?:[ \t]*=[ \t]*|\\*["'][:,] ?|:[ \t]+|, value: | set by environment to )`)
 	// option matches an option up to its argument, on a command line or in a list of arguments.
 	option = lazyregexp.New(`(?:^|[\s"'])--?([A-Za-z][\w-]*)(?:[ \t]+|["'], ?)`)
+	// listedOption matches the beginning of an option in such a list.
+	listedOption = lazyregexp.New(`^["']--`)
 	// namesFile matches an option whose argument is only the name of a file.
 	namesFile = lazyregexp.New(`(?i:file|path|dir)$`)
 	// prose matches the beginning of an error message.
@@ -115,7 +117,8 @@ func redactAfter(text string, before *lazyregexp.Pattern, length func(name, sepa
 			return out.String() + string(rest)
 		}
 		name, separator := string(rest[m[2]:m[3]]), string(rest[m[3]:m[1]])
-		if !IsSecret(name) || verbsKey.MatchString(name) {
+		isSwitch := strings.Contains(separator, ",") && listedOption.Match(rest[m[1]:min(len(rest), m[1]+3)])
+		if !IsSecret(name) || verbsKey.MatchString(name) || isSwitch {
 			out.Write(rest[:m[3]])
 			rest = rest[m[3]:] // another name may follow within a harmless value
 			continue

@@ -24,6 +24,7 @@ func TestRedactText(t *testing.T) {
 		`{\"hf_token\": \"a\"}`:                             `{\"hf_token\": (redacted)`,
 		"('HF_TOKEN', 'a'), ('B', 'c')":                     "('HF_TOKEN', (redacted)), ('B', 'c')",
 		"{name: HF_TOKEN, value: a}":                        "{name: HF_TOKEN, value: (redacted)",
+		"['--use-auth', '--hf-token', 'a']":                 "['--use-auth', '--hf-token', (redacted)]",
 		"password: hunter":                                  "password: (redacted)",
 		"X-Api-Key:  a1 b":                                  "X-Api-Key:  (redacted)",
 		"Authorization: Bearer sk-a":                        "Authorization: (redacted)",
