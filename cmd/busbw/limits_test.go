@@ -34,7 +34,7 @@ func statedLimits() [][3]string {
 		{"cmd/busbw", "nodes of `--local`", "{maxLocalNodes}"},
 		{"coordinator/cluster", "ranks of a node", "{MaxRanks}"},
 		{"coordinator/pairs", "a pair table", "{MaxNodes} nodes; {MaxRails} rails; {MaxSamples} values"},
-		{"coordinator/pairs/parse", "a row of a pair table", "{maxBandwidthColumns} bandwidths"},
+		{"coordinator/pairs/parse", "a row of a pair table that is not N×N", "{maxBandwidthColumns} bandwidths"},
 		{"coordinator/pairs/parse", "a file with pair tables", "{maxText B}; as JSON, {maxJSON B} and {maxKeys} different keys"},
 		{"coordinator/cables", "`cables.csv`", "{MaxFileBytes B}; {MaxCables} cables"},
 		{"coordinator/measure", "`--leaves`", "{maxLeavesBytes B}"},
