@@ -176,8 +176,15 @@ func (l *locator) proposeMeetings(met *components, rail int) {
 		return
 	}
 	haveNotMet := func(a, b int) bool { return met.between(met.of[a], met.of[b]) == 0 }
-	l.proposeRound(match(slow, haveNotMet), rail)
+	mayMeetMore := func(a int) bool {
+		return sliceutil.Count(slow, func(b int) bool { return !haveNotMet(a, b) }) < maxMeetings
+	}
+	l.proposeRound(match(sliceutil.Filter(slow, mayMeetMore), haveNotMet), rail)
 }
+
+// maxMeetings is the number of other slow nodes that one meets, its neighbors first (our choice). A large fault would otherwise
+// take a round for each of its nodes.
+const maxMeetings = 32
 
 // proposeRound proposes disjoint pairs, unless the nodes are taken by another rail's.
 func (l *locator) proposeRound(round [][2]int, rail int) {

@@ -280,6 +280,20 @@ func TestNodesThatWereSlowWithEveryoneMeet(t *testing.T) {
 	}
 }
 
+// Without a bound, 60 nodes would meet for 60 rounds or more, and a large fault would use up the time budget.
+func TestMeetingsOfManySlowNodesEnd(t *testing.T) {
+	const nodes, slow = 160, 60
+	f := newFake(1, nodes, 1, 0)
+	var want []string
+	for n := range slow {
+		want = append(want, f.slowNode(n, 0.5))
+	}
+	slices.Sort(want)
+	if got := subjects(f.run(t, 12)); !slices.Equal(got, want) || f.extra > 40 {
+		t.Errorf("%q after %d more rounds", got, f.extra)
+	}
+}
+
 func TestNodesThatSlowDownTogetherAreMeasuredAgain(t *testing.T) {
 	for _, slowed := range [][]string{{"n1"}, {"n1", "n2"}} {
 		f := newTimedFabric(12, 1, slowWhen(0.6, func(s Sample) bool {
