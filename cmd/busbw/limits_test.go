@@ -72,7 +72,7 @@ func TestManualStatesTheLimits(t *testing.T) {
 			return formatLimit(n, inBytes)
 		}) + " |\n"
 	}
-	if page, err := os.ReadFile("../../docs/reference/inputs.md"); err != nil || !strings.Contains(string(page), want+"\n") {
+	if page, err := os.ReadFile("../../docs/reference/inputs.md"); err != nil || !strings.Contains(string(page)+"\n", want+"\n") {
 		t.Errorf("docs/reference/inputs.md (%v) lacks this table:\n%s", err, want)
 	}
 }
