@@ -62,13 +62,17 @@ func (r siteReport) expect(t *testing.T, status accept.Status, want ...string) {
 
 // newUntidySite returns a site of three nodes, and the addresses in its host file.
 func newUntidySite(t *testing.T, p *Platform) (s *site, hosts []string) {
-	s, hosts = newSite(t, built, New(p, 1), New(p, 2), New(p, 3)), []string{"10.1.0.2", "10.1.0.3", "10.1.0.1"}
+	machines := []*Machine{New(p, 1), New(p, 2), New(p, 3)}
+	for _, m := range machines {
+		m.CUDA = append(m.CUDA, "FAKENCCL_MBPS=8") // NCCL's pairs are compared with each other, so scheduling must not set their speed
+	}
+	s, hosts = newSite(t, built, machines...), []string{"10.1.0.2", "10.1.0.3", "10.1.0.1"}
 	s.write("hosts", strings.Join(hosts, "\n")+"\n")
 	return s, hosts
 }
 
 // The README's commands work at an untidy site, and a fault leads through the printed commands to the certificate.
-// It runs alone, because its pairs on NCCL are compared with each other on a real clock.
+// It runs alone, because its pairs are compared with each other on a real clock.
 func TestUntidySite(t *testing.T) {
 	// Both GPUs share one NIC. Five NICs would be compared with each other, and the noise of the fakes would decide.
 	p := storageServer(eth200.Rate)

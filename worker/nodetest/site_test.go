@@ -117,7 +117,7 @@ func (s *site) enter(line string, wantStatus int) string {
 	cmd := exec.CommandContext(beforeTimeout(s.T), "nsenter", append(args, "cd; exec env "+line)...)
 	cmd.Env = []string{"HOME=" + s.home, "PATH=" + s.built + ":/usr/bin:/bin", "NO_COLOR=1"}
 	out, err := cmd.CombinedOutput()
-	s.Logf("$ %s\n%s", line, out)
+	s.Cleanup(func() { s.Logf("$ %s\n%s", line, out) }) // a shortened log then shows the failure and the last command
 	if cmd.ProcessState.ExitCode() != wantStatus {
 		s.Fatalf("%s: %v, expected exit status %d", line, err, wantStatus)
 	}

@@ -26,6 +26,7 @@
 //   FAKENCCL_TCP=1                    its network is sockets; by default it follows from the machine's RDMA devices
 //   FAKENCCL_IB=1                     its network is InfiniBand with GPUDirect RDMA; with FAKENCCL_STAGED=1, without
 //                                     without a domain, either of these two also connects the ranks of one machine
+//   FAKENCCL_MBPS=8                   the rate of its network in MB/s; by default, as fast as the CPUs copy
 //   FAKENCCL_INTERFACES=1             ranks meet through the interface that NCCL would choose, instead of loopback
 //   FAKENCCL_BAD_GDR=1                it fails to join with GPUDirect RDMA
 //   FAKENCCL_ABORTED=file             gets a line for each communicator that is aborted

@@ -7,6 +7,7 @@
 #include <ifaddrs.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <time.h>
 
 struct hello { uint64_t cookie; int rank, n, device; unsigned short port; };
 struct table { unsigned short port[MOST]; uint32_t address[MOST]; int device[MOST]; struct place places[MOST]; };
@@ -280,7 +281,7 @@ static int first(struct piece *p, int i) {
     if (p[j].left && p[j].send == p[i].send && p[j].peer == p[i].peer) return 0;
   return 1;
 }
-int fake_move(ncclComm_t c, struct piece *p, int n) {
+static int move(ncclComm_t c, struct piece *p, int n) {
   for (int i = 0; i < n; i++) // to itself: the n-th send meets the n-th receive
     for (int j = 0; p[i].send && p[i].peer == c->rank && j < n && p[i].left; j++)
       if (!p[j].send && p[j].peer == c->rank && p[j].left) {
@@ -303,4 +304,21 @@ int fake_move(ncclComm_t c, struct piece *p, int n) {
     if (fake_gone(c)) return REMOTE;
     if (!moved) usleep(20);
   }
+}
+
+// The data moves at once, and the rank then sleeps until the network would have carried its largest piece. The clock
+// thus sets the pace, and not the load on the CPUs.
+int fake_move(ncclComm_t c, struct piece *p, int n) {
+  const long long second = 1000000000; // ns
+  long long mbps = knob_number("FAKENCCL_MBPS"), largest = 0;
+  if (!mbps) return move(c, p, n);
+  for (int i = 0; i < n; i++)
+    if (over_network(c, p[i].peer) && (long long)p[i].left > largest) largest = p[i].left;
+  struct timespec end;
+  clock_gettime(CLOCK_MONOTONIC, &end);
+  long long ns = end.tv_nsec + largest * 1000 / mbps;
+  end.tv_sec += ns / second, end.tv_nsec = ns % second;
+  int r = move(c, p, n);
+  while (!r && clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &end, NULL) == EINTR) {}
+  return r;
 }
