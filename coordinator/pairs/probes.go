@@ -33,7 +33,7 @@ func (t *Table) probe(a, b, rail int, w Direction) Probe {
 const maxProbes = 64
 
 // proposeConfirmations proposes two measurements, each alone, for every slow port: the port with a good partner,
-// and that partner with another good port as a control.
+// and that partner with another good port as a control. A port with few good partners is repeated as often as a path.
 func (l *locator) proposeConfirmations() {
 	leafNodes := map[int]bool{} // a few nodes represent a slow leaf
 	for u := range l.state {
@@ -47,20 +47,18 @@ func (l *locator) proposeConfirmations() {
 			}
 			leafNodes[n] = true
 		}
-		if slices.ContainsFunc(l.observed[u], func(m observation) bool { return m.alone && l.state[m.partner] == good }) {
+		evidence := l.withGoodPartners([]int{u})
+		partners := l.nodesOf(sliceutil.Map(evidence, func(m observation) int { return int(m.partner) }))
+		hasFewPartners := len(partners) < minPattern
+		isConfirmed := !hasFewPartners && slices.ContainsFunc(evidence, func(m observation) bool { return m.alone })
+		if isConfirmed || len(partners) == 0 {
 			continue
 		}
 		n, r, s := l.t.splitUnit(u)
-		partner := -1
-		for _, m := range l.withGoodPartners([]int{u}) {
-			if p, _, _ := l.t.splitUnit(int(m.partner)); partner < 0 || p < partner {
-				partner = p
-			}
-		}
-		if partner < 0 {
-			continue
-		}
-		l.report.Next = append(l.report.Next, l.probeOfSide(n, partner, r, s))
+		partner := slices.Min(partners)
+		again := l.probeOfSide(n, partner, r, s)
+		again.repeat = hasFewPartners
+		l.report.Next = append(l.report.Next, again)
 		for o := range l.t.Nodes {
 			if o != n && o != partner && l.state[l.t.unit(o, r, s)] == good && l.gap(o, partner, r) == nil {
 				l.report.Next = append(l.report.Next, l.probeOfSide(o, partner, r, s)) // the control

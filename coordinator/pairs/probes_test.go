@@ -1,9 +1,11 @@
 package pairs
 
 import (
+	"slices"
 	"testing"
 
 	"busbw/reports/conclusion"
+	"busbw/reports/record"
 )
 
 func TestProbeNamesItsNodesAndRail(t *testing.T) {
@@ -25,7 +27,8 @@ func TestSlowPortIsConfirmedWithAControl(t *testing.T) {
 	expect("a receiver", slow(receives, "3>1/1=50"), "[3>1/1 3>0/1]")
 	expect("a suspect is neither partner nor control", slow(duplex, three+"1-0/1=50!").withPorts(suspect, 1, duplex, 0), "[1-3/1 2-3/1]")
 	expect("no control across a gap", slow(duplex, three).withGap(1, 0, -1, 1, 0, 0), "[1-0/1 3-0/1]")
-	expect("already measured alone", slow(duplex, "1-0/1=50! 2-3/1=50").withPorts(bad, 1, duplex, 2), "[2-3/1 0-3/1]")
+	expect("already measured alone", slow(duplex, three+"1-0/1=50! 2-3/1=50").withPorts(bad, 1, duplex, 2), "[2-3/1 0-3/1]")
+	expect("again if it has only two partners", slow(duplex, "1-0/1=50! 1-3/1=50"), "[1-0/1 2-0/1]")
 	expect("no good partner", slow(duplex, "1-2/1=50 2-3/1=50").withPorts(bad, 1, duplex, 2), "[2-3/1 0-3/1]")
 
 	l := goodPortsLocator(tableOf(forNumbers("%d-0=50", 1, 5) + "3-0/1=50"))
@@ -126,6 +129,35 @@ func TestSlowPairOfTwoNodesIsRepeated(t *testing.T) {
 			repeats, most := len(table.Bandwidth)-first, 3*(confirmations-1) // each way, and both
 			if got := subjects(r); len(got) > 0 != lasts || repeats == 0 || repeats > most {
 				t.Errorf("seed %d, lasting %v: %q after %d repeats", seed, lasts, got, repeats)
+			}
+		}
+	}
+}
+
+// Among three nodes, a port has only two partners. Interference in a few tests must not fail it, and a lasting fault must.
+func TestPortOfThreeNodesIsRepeated(t *testing.T) {
+	for seed := range uint64(24) {
+		for slowRepeats := range confirmations + 1 {
+			f := newFake(seed, 3, 1+int(seed%4), 0)
+			if seed%2 == 0 {
+				f.limit = Limits{Tested: conclusion.OverRDMA}
+			}
+			fault := f.slowCable(int(seed%3), f.rails-1, side(seed/12), 0.6)
+			table := f.measured(0)
+			for range slowRepeats {
+				r, err := Judge(table, f.limit)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for _, p := range r.Next {
+					table.Bandwidth = append(table.Bandwidth, f.sample(p.A, p.B, p.Rail, p.Direction, true))
+				}
+			}
+			clear(f.port)
+			r := f.settle(t, table)
+			failed := slices.ContainsFunc(r.Culprits, func(c Culprit) bool { return c.Verdict == record.Fail })
+			if lasts := slowRepeats == confirmations; failed != lasts || lasts && !slices.Contains(subjects(r), fault) {
+				t.Errorf("seed %d, slow in %d repeats: %q, failed: %t", seed, slowRepeats, subjects(r), failed)
 			}
 		}
 	}
