@@ -48,14 +48,14 @@ func (l *locator) proposeConfirmations() {
 			leafNodes[n] = true
 		}
 		evidence := l.withGoodPartners([]int{u})
-		partners := l.nodesOf(sliceutil.Map(evidence, func(m observation) int { return int(m.partner) }))
+		partners := sliceutil.Distinct(sliceutil.Map(evidence, func(m observation) int { return int(m.partner) }))
 		hasFewPartners := len(partners) < minPattern
 		isConfirmed := !hasFewPartners && slices.ContainsFunc(evidence, func(m observation) bool { return m.alone })
 		if isConfirmed || len(partners) == 0 {
 			continue
 		}
 		n, r, s := l.t.splitUnit(u)
-		partner := slices.Min(partners)
+		partner, _, _ := l.t.splitUnit(slices.Min(partners))
 		again := l.probeOfSide(n, partner, r, s)
 		again.repeat = hasFewPartners
 		l.report.Next = append(l.report.Next, again)
