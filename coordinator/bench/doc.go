@@ -1,16 +1,16 @@
 // Package bench expands a Request into cases and measures each case on a running launch: it sends the commands to
-// the runners, merges their replies into a Result, and computes its hardware limit.
+// the runners, merges their replies into a Result, and computes its ceiling.
 //
 // It starts no launch, prints nothing and writes no file. That is the job of package measure.
 //
-// # Hardware limits
+// # Ceilings
 //
 // Three lower bounds on time do not depend on the algorithm: the memory traffic, the traffic on a GPU's links, and the
 // bytes that must cross between nodes. Their rates are measured at the start of a launch, or read from the kernel and
-// the GPU's driver. The slowest is the limit.
+// the GPU's driver. The slowest is the ceiling, which a record stores as Limit.
 //
-// Other load makes a measured limit too low. So it is the best of several windows and of all launches, and is measured
-// again when a result exceeds it. If a result is still more than twice the limit, the report calls the limit
+// Other load makes a measured ceiling too low. So it is the best of several windows and of all launches, and is measured
+// again when a result exceeds it. If a result is still more than twice the ceiling, the report calls the ceiling
 // unreliable.
 //
 // # How auto chooses
