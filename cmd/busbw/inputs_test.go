@@ -60,7 +60,7 @@ func shapes() map[string]shape {
 		}, exitFound, exitFound},
 		"beside an archive and an empty file": {func(t *testing.T, dir, name, text string) {
 			write(t, dir, name, text)
-			write(t, dir, "old.zip", "PK\x03\x04 and so on")
+			write(t, dir, "old.zip", zipOf(t, "run.sh", "#!/bin/sh\n"))
 			write(t, dir, "job.err", "")
 		}, exitFound, exitFound},
 		"subdirectories": {func(t *testing.T, dir, name, text string) {

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"archive/tar"
+	"archive/zip"
 	"bytes"
 	"compress/gzip"
 	"errors"
@@ -12,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"busbw/cmd/busbw/clitest"
 	"busbw/worker/capture"
@@ -77,6 +80,20 @@ func gzipped(text string) string {
 	return b.String()
 }
 
+func tarOf(t *testing.T, name, text string) string {
+	var b bytes.Buffer
+	w := tar.NewWriter(&b)
+	must(t, errors.Join(w.AddFS(fstest.MapFS{name: {Data: []byte(text)}}), w.Close()))
+	return b.String()
+}
+
+func zipOf(t *testing.T, name, text string) string {
+	var b bytes.Buffer
+	w := zip.NewWriter(&b)
+	must(t, errors.Join(w.AddFS(fstest.MapFS{name: {Data: []byte(text)}}), w.Close()))
+	return b.String()
+}
+
 // pad puts what a training job prints before a text.
 func (m *mixture) pad(text string) string {
 	var b strings.Builder
@@ -106,7 +123,13 @@ func (m *mixture) add(name, text string) {
 func (m *mixture) addDamaged(name, text string) {
 	packed := gzipped(text)
 	at := 10 + m.IntN(len(packed)-20)
-	switch m.IntN(5) {
+	switch m.IntN(8) {
+	case 5:
+		m.write("rack.tar.gz", gzipped(tarOf(m.t, "rack/"+name, text)))
+	case 6:
+		m.write("rack.zip", zipOf(m.t, name, text))
+	case 7:
+		m.write("rigel"+filepath.Ext(name), "")
 	case 0:
 		m.write(name+".gz", packed[:at])
 	case 1:
@@ -130,6 +153,7 @@ func (m *mixture) addForeign() {
 		{"racks.csv", "host,rack,u\ngpu1,r1,4\ngpu2,r1,12\ngpu3,r2,20\n"}, {"serials.csv", "host,rack,serial,gpus\ngpu1,r1,1234,8\ngpu2,r1,1235,8\n"},
 		{"addresses.csv", "host,ip,rack\ngpu1,10.0.0.1,1\ngpu2,10.0.0.2,1\ngpu3,10.0.0.3,2\n"},
 		{"lscpu.txt", "CPU(s):   2\nOn-line CPU(s) list:   0,1\nModel:   2\nBogoMIPS:   5192.24\n"},
+		{"source.tar.gz", gzipped(tarOf(m.t, "source/LICENSE.txt", "All rights reserved.\n"))}, {"plots.zip", zipOf(m.t, "a.png", "\x89PNG\r\n\x1a\n")},
 		{"ticket.md", "The tests pass with --pkey_index=1.\n"},
 	}
 	for _, i := range m.Perm(len(foreign))[:m.IntN(len(foreign))] {
@@ -200,6 +224,34 @@ func TestAHealthyLogHidesNoFaultInItsFile(t *testing.T) {
 				if out, errs, status := runHere(t, "report "+m.dir); status != want {
 					t.Errorf("status %d, want %d, with\n%s\n%s%s", status, want, tool, closingLines(out), errs)
 				}
+			}
+		}
+	}
+}
+
+func TestNoNameOrArchiveHidesANode(t *testing.T) {
+	t.Parallel()
+	for _, kind := range mixedKinds() {
+		name, fault := "rigel"+kind.suffix, kind.faulty("rigel")[0]
+		for _, c := range []struct {
+			name, text string
+			want       int
+		}{
+			{"rack.tar", tarOf(t, name, fault), exitFail}, {"rack.tgz", gzipped(tarOf(t, "a/b", fault)), exitFail},
+			{"rack.zip", zipOf(t, name+".gz", gzipped(fault)), exitFail}, {"all.zip", zipOf(t, "rack.tar", tarOf(t, name, fault)), exitFail},
+			{"rack.tar.xz", "\xfd7zXZ\x00 and so on", exitFail}, {name, "", exitFail}, {"rigel.md", fault, exitFound},
+			{"unpacked.tar.gz", gzipped(tarOf(t, "castor"+kind.suffix, kind.healthy("castor"))), exitOK},
+			{"source.zip", zipOf(t, "LICENSE.txt", "All rights reserved.\n"), exitOK}, {"job.err", "", exitOK},
+		} {
+			m := &mixture{t: t, dir: t.TempDir()}
+			m.write("vega-nccl.log", mixedKinds()[0].healthy("vega"))
+			for _, node := range []string{"castor", "pollux", "vega"} {
+				m.write(node+kind.suffix, kind.healthy(node))
+			}
+			m.write(c.name, c.text)
+			out, errs, status := runHere(t, "report --profile hgx-h100-ndr "+m.dir)
+			if status != c.want || status == exitFail && !strings.Contains(out+errs, c.name) {
+				t.Errorf("%s beside %s: status %d, want %d\n%s%s", c.name, kind.suffix, status, c.want, closingLines(out), errs)
 			}
 		}
 	}

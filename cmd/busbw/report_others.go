@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -23,7 +22,7 @@ type otherInputs struct {
 
 	tables                   parse.Collector
 	files                    []capture.File // with tool output
-	unknown                  []capture.File // those that were named or are empty
+	unknown                  []string       // the named files without any
 	hasTables, hasToolOutput bool
 	foreign                  error // why the first named file of JSON has no pairs
 }
@@ -59,13 +58,19 @@ func (o *otherInputs) Read(source textio.Source) (isKnown bool, err error) {
 		return false, file.Err
 	case !parse.IsForeign(noTable):
 		return false, noTable
-	case source.Named || isEmpty:
-		o.unknown = append(o.unknown, file)
+	case source.Named:
+		o.unknown = append(o.unknown, source.Path)
 		if !parse.LacksPairs(noTable) {
 			o.foreign = cmp.Or(o.foreign, noTable)
 		}
 	}
 	return isTable || isToolOutput, nil
+}
+
+// Recognizes implements inputs.OtherReader.
+func (o *otherInputs) Recognizes(source textio.Source) bool {
+	isKnown, _ := (&otherInputs{check: o.check}).Read(source) // after an error, nothing was recognized
+	return isKnown
 }
 
 // beginsWithTable looks only at the beginning of a file.
@@ -89,26 +94,18 @@ func (o *otherInputs) ReadMatrices(source textio.Source) error {
 	return err
 }
 
-// captures returns the tool output, and the files that show nothing about their node: the unread ones, the empty ones beside
-// tool output with the same suffix, and the named ones. Beside results, their conclusion names those.
+// captures returns the tool output, and the files that show nothing about their node: the unread ones and the named ones. Beside
+// results, their conclusion names those.
 func (o *otherInputs) captures(unread []inputs.Unread, hasResults bool) []capture.File {
-	type place struct{ dir, suffix string }
-	placeOf := func(path string) place { return place{filepath.Dir(path), filepath.Ext(path)} }
-	hasOutput := map[place]bool{}
-	for _, f := range o.files {
-		hasOutput[placeOf(f.Path)] = true
-	}
-	var silent []string
-	for _, f := range o.unknown {
-		if f.Named && !hasResults || !f.Named && hasOutput[placeOf(f.Path)] {
-			silent = append(silent, f.Path)
-		}
+	silent := sliceutil.Map(unread, func(u inputs.Unread) string { return u.Path })
+	if !hasResults {
+		silent = sliceutil.Distinct(slices.Concat(o.unknown, silent))
 	}
 	for _, path := range silent {
 		o.tables.Skip(path)
 	}
 	files := slices.Clone(o.files)
-	for _, path := range sliceutil.Distinct(append(silent, sliceutil.Map(unread, func(u inputs.Unread) string { return u.Path })...)) {
+	for _, path := range silent {
 		files = append(files, capture.File{Source: textio.Source{Path: path}, Err: capture.ErrNothing})
 	}
 	return files

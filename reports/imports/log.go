@@ -32,6 +32,7 @@ type logReader struct {
 	byLabel      map[string]*process
 	processes    []*process // in order of appearance
 	unknownTable tables.Unknown
+	remoteExits  []remoteExit
 	journal      *Journal // nil unless the text begins like one
 }
 
@@ -111,6 +112,7 @@ func (l *logReader) parseLine(line []byte) {
 	if len(line) == 0 {
 		return
 	}
+	l.parseRemoteExit(line)
 	l.HasGPUMatrix = l.HasGPUMatrix || containsAny(line, "GPU(column)", "P2P=")
 	stripped := lineprefix.Strip(line, token.LooksLikeOutput)
 	label, text := stripped.Label, nccltests.TrimUnknownPrefix(stripped.Text)
@@ -184,6 +186,7 @@ func (l *logReader) finish() {
 	l.SkipsHost(l.job.NCCL.DamagedHost.Line, l.job.NCCL.DamagedHost.Text)
 	l.job.Report(l.Sink)
 	l.reportSeparateRuns()
+	l.reportHostsWithoutTest()
 	l.Findings = append(l.Findings, slowNICs(l.NICRates, l.Runs)...)
 	switch {
 	case l.LineNo == 0:

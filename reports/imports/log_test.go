@@ -222,6 +222,25 @@ func TestPdshRunsATestOnEachNode(t *testing.T) {
 	}
 }
 
+// grep and pkill exit with 1 on healthy nodes, too.
+func TestARemoteExitFailsOnlyAHostWithoutItsTest(t *testing.T) {
+	for _, form := range []string{
+		"pdsh@head: %s: ssh exited with exit code 1\n", "pdsh@head: %s: ssh killed by signal 9\n",
+		"clush: %s: exited with exit code 127\n", "clush: %s: command timeout\n",
+	} {
+		exit := func(host string) string { return fmt.Sprintf(form, host) }
+		for log, want := range map[string]bool{
+			onHosts(slowInPlace) + exit("gpu4"): true, exit("gpu4") + onHosts(slowInPlace): true,
+			exit("gpu2") + onHosts(slowInPlace) + exit("gpu3"): false, exit("gpu4"): false, exit("gpu4") + slowInPlace: false,
+		} {
+			got, _ := importText(t, log)
+			if got.Bad() != want || want && got.Findings[0].Subject != "gpu4" {
+				t.Errorf("findings %+v in\n%s", got.Findings, log)
+			}
+		}
+	}
+}
+
 func TestUnequalHalves(t *testing.T) {
 	if got, _ := importText(t, slowInPlace); !strings.Contains(fmt.Sprint(got.Runs[0].Notes), "in place is much slower") {
 		t.Errorf("%+v", got)

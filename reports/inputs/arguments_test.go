@@ -24,6 +24,7 @@ func (o *everyText) Read(s textio.Source) (bool, error) {
 	return true, nil
 }
 
+func (*everyText) Recognizes(textio.Source) bool    { return true }
 func (*everyText) ReadMatrices(textio.Source) error { return nil }
 
 func TestOnlyBlankFilesGoToTheOtherReader(t *testing.T) {

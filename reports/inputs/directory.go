@@ -71,20 +71,31 @@ func (r *reader) readDirectory(name string) (err error) {
 	return nil
 }
 
-// readDocuments reads the documents if the directory has nothing else. Otherwise it takes only tables and tool output from
-// Markdown, in which users collect them.
+// readDocuments reads the documents if the directory has nothing else. Otherwise only a report reads Markdown, in which users collect
+// tables, tool output and whole logs.
 func (s *search) readDocuments() error {
 	if !s.isFound {
 		return s.readTexts(s.documents)
 	}
 	for _, path := range s.unread(s.documents) {
 		name := strings.ToLower(filepath.Base(path))
-		if mayHaveOthers := filepath.Ext(name) == ".md" && !strings.HasPrefix(name, "readme"); mayHaveOthers && s.Others != nil {
-			if isKnown, _ := s.Others.Read(listedSource(path)); isKnown {
-				s.seen.Add(path)
-				continue
-			}
+		if mayHaveInputs := filepath.Ext(name) == ".md" && !strings.HasPrefix(name, "readme"); !mayHaveInputs || s.Others == nil {
+			s.foreign = append(s.foreign, path)
+		} else if err := s.readMarkdown(path); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// readMarkdown takes a log only if it names its hosts, because notes quote rows and errors.
+func (s *search) readMarkdown(path string) error {
+	if f := s.parse(listedSource(path), &s.budget); f.Text != nil && !f.Text.Own && f.namesHosts() {
+		return s.addListed(f)
+	}
+	if isKnown, _ := s.Others.Read(listedSource(path)); isKnown {
+		s.seen.Add(path)
+	} else {
 		s.foreign = append(s.foreign, path)
 	}
 	return nil
@@ -216,6 +227,9 @@ func (s *search) readText(path string) error {
 		s.addForeign(path, f.err)
 	default:
 		s.strays = append(s.strays, f)
+		if f.Text.Lines == 0 {
+			s.census.addEmpty(path)
+		}
 		if cause := cmp.Or(f.err, f.Text.Damage); cause != nil || !f.Text.IsOfNCCL {
 			s.addForeign(path, cause)
 		} else {

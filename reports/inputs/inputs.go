@@ -54,6 +54,8 @@ type Options struct {
 type OtherReader interface {
 	// Read reports whether it has recognized a file. An error means that the file has such content, but cannot be read whole.
 	Read(textio.Source) (isKnown bool, err error)
+	// Recognizes reports whether Read would recognize a file, and does not take it.
+	Recognizes(textio.Source) bool
 	// ReadMatrices reads the matrices of GPUs in a log.
 	ReadMatrices(textio.Source) error
 }
@@ -90,6 +92,7 @@ type Set struct {
 // Read parses files, directories and "-", each file once. After an error, the set still has the files and warnings so far.
 func Read(args []string, o Options) (*Set, error) {
 	r := reader{Options: o, named: absolutePaths(args), seen: o.Seen, tasks: taskFiles{}}
+	r.census.isInput = r.recognizes
 	if r.seen == nil {
 		r.seen = FileSet{}
 	}

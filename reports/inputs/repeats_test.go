@@ -14,6 +14,7 @@ import (
 // A tableCounter counts the files that begin like a pair table.
 type tableCounter struct{ tables int }
 
+func (*tableCounter) Recognizes(textio.Source) bool    { return false }
 func (*tableCounter) ReadMatrices(textio.Source) error { return nil }
 
 func (c *tableCounter) Read(f textio.Source) (bool, error) {

@@ -68,7 +68,7 @@ func (t *Tree) addDirectory(name string, named map[string]bool) error {
 		}
 	}
 	slices.SortFunc(paths, func(a, b string) int { return slices.Compare(strings.Split(a, "/"), strings.Split(b, "/")) })
-	var names census
+	names := census{isInput: func(name string, _ []byte) bool { return store.HasInputSuffix(name) }}
 	for _, path := range withoutRepeats(paths) {
 		source := listedSource(path)
 		refusal := refusalOf(source)

@@ -20,6 +20,7 @@ type Unread struct {
 
 // A census decides which of the files without a result look like inputs. That depends on the names of the others.
 type census struct {
+	isInput  recognizer
 	known    map[nameKey]int // the files and directories with something that was recognized
 	isKnown  map[string]bool // by the path of a directory
 	hasInput map[string]bool // likewise, with inputs that say nothing about the names of others
@@ -39,12 +40,16 @@ const (
 	fileName nameForm = iota
 	directoryName
 	archiveName // without any suffix; an archive may hold a file or a directory of that name
+	suffixOnly  // of an empty file, because not all nodes have numbers in their names
 )
 
 func keyOf(path string, form nameForm) nameKey {
 	name := filepath.Base(store.Unpacked(path))
-	if form == archiveName {
+	switch form {
+	case archiveName:
 		name = strings.TrimSuffix(name, filepath.Ext(name))
+	case suffixOnly:
+		name = filepath.Ext(name)
 	}
 	return nameKey{textio.NamePattern(name), form}
 }
@@ -60,6 +65,9 @@ type suspect struct {
 func (c *census) addKnown(path string) {
 	if c.known == nil {
 		c.known, c.isKnown = map[nameKey]int{}, map[string]bool{}
+	}
+	if !c.isKnown[path] {
+		c.known[keyOf(path, suffixOnly)]++
 	}
 	for form := fileName; !c.isKnown[path]; path, form = filepath.Dir(path), directoryName {
 		c.isKnown[path] = true
@@ -86,6 +94,12 @@ func (c *census) addDamaged(path string, cause error) {
 // addUnknown adds a file in which nothing was recognized. cause is nil if it was read to its end.
 func (c *census) addUnknown(path string, cause error) {
 	unpacked := store.Unpacked(path)
+	if cause != nil && store.IsArchive(path) {
+		if err := searchArchive(path, c.isInput); err != nil {
+			c.addDamaged(path, err)
+			return
+		}
+	}
 	switch {
 	case errors.As(cause, new(textio.OtherFormatError)):
 	case cause != nil && unpacked != path && exists(unpacked): // the user has unpacked it
@@ -95,6 +109,13 @@ func (c *census) addUnknown(path string, cause error) {
 		c.unknown = append(c.unknown, suspect{path, archiveName, cause})
 	default:
 		c.unknown = append(c.unknown, suspect{path, fileName, cause})
+	}
+}
+
+// addEmpty adds a file without a line, in addition to addUnknown.
+func (c *census) addEmpty(path string) {
+	if store.HasInputSuffix(path) {
+		c.unknown = append(c.unknown, suspect{path: path, form: suffixOnly})
 	}
 }
 
@@ -120,7 +141,8 @@ func (c *census) unread() []Unread {
 			all = append(all, Unread{s.path, fmt.Errorf("%s: nothing in it is recognized, unlike in others of such a name", s.path)})
 		}
 	}
-	return all
+	byPath := sliceutil.GroupBy(all, func(u Unread) string { return u.Path })
+	return sliceutil.Map(byPath, func(reasons []Unread) Unread { return reasons[0] })
 }
 
 // countKnown counts what was recognized and has a name like s. A file such as gpu3.txt may stand for a node beside gpu1/ and gpu2/.

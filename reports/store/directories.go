@@ -136,6 +136,11 @@ var packingSuffixes = lazyregexp.New(`(?i)(?:` + packing + `)+$`)
 // HasInputSuffix reports whether a file has the usual name of a log, a table or results.
 func HasInputSuffix(path string) bool { return inputName.MatchString(filepath.Base(path)) }
 
+var archiveName = lazyregexp.New(`(?i)\.(?:zip|tar|tgz)(?:` + packing + `)*$`)
+
+// IsArchive reports whether a file has the name of an archive.
+func IsArchive(path string) bool { return archiveName.MatchString(path) }
+
 // Unpacked returns a path without the suffixes of compression and archives.
 func Unpacked(path string) string { return packingSuffixes.ReplaceAllString(path, "") }
 

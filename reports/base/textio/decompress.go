@@ -49,7 +49,7 @@ func binaryFormats() []binaryFormat {
 		{name: "a workbook", magic: zipMagic, has: workbookMembers(), advice: "save it as CSV"},
 		{name: "a zip archive", magic: zipMagic, advice: "unpack it first and give the files in it"},
 		{name: "an old Excel workbook", magic: "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", advice: "save it as CSV"},
-		{name: "a tar archive", magic: "ustar", at: 257, advice: "unpack it first and give the files in it"},
+		{name: "a tar archive", magic: tarMagic, at: 257, advice: "unpack it first and give the files in it"},
 		{name: "a PDF", magic: "%PDF-", advice: "copy the text out of it", isOther: true},
 		{name: "an image", magic: "\x89PNG\r\n\x1a\n", advice: "copy the text itself", isOther: true},
 		{name: "an image", magic: "\xff\xd8\xff", advice: "copy the text itself", isOther: true},
@@ -57,7 +57,10 @@ func binaryFormats() []binaryFormat {
 	}
 }
 
-const zipMagic = "PK\x03\x04"
+const (
+	zipMagic = "PK\x03\x04"
+	tarMagic = "ustar"
+)
 
 // workbookMembers are names and contents by which a zip archive is a workbook of Excel, LibreOffice or Numbers.
 func workbookMembers() []string {
