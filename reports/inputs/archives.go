@@ -37,7 +37,7 @@ func searchArchive(path string, isInput recognizer) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("%s: %w; unpack the archive, or move it away", path, err)
+		return fmt.Errorf("%s: unpack the archive first (%w)", path, err)
 	}
 	return nil
 }

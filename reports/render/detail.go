@@ -17,13 +17,13 @@ func detailLegend(measurements []record.Measurement) string {
 	lines := []string{
 		"TIME: " + describeTiming(measurements) + ". " + intervalLegend(ciHeading) + ".",
 		"TAIL: p99, or the maximum of fewer than 100 samples. MIN, MAX: fastest and slowest iteration.",
-		"OUTLIERS: samples more than 1.5 interquartile ranges outside the quartiles. ALGBW, BUSBW, LIMIT: GB/s (1e9 B/s).",
+		"OUTLIERS: samples more than 1.5 interquartile ranges outside the quartiles. ALGBW, BUSBW: GB/s (1e9 B/s).",
 	}
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.IsPrediction() }) {
 		lines = append(lines, intervalLegend(rangeHeading)+".")
 	}
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return m.Limit != nil }) {
-		lines = append(lines, "LIMIT: the hardware's ceiling. SHARE: busbw / ceiling"+ceilingLegend(measurements)+".")
+		lines = append(lines, "CEILING: the most that the hardware can carry, in GB/s. SHARE: busbw / ceiling"+ceilingLegend(measurements)+".")
 	}
 	if slices.ContainsFunc(measurements, func(m record.Measurement) bool { return hasStaged(&m) }) {
 		lines = append(lines, "STAGED: "+stagedMeaning+".")
@@ -90,13 +90,13 @@ func withoutNotes(run []record.Result, notes []string) []record.Measurement {
 // writeAllRows writes a row for each measurement.
 func (s *resultTable) writeAllRows(b *bytes.Buffer, term terminal.Terminal) error {
 	heads := []string{"SIZE", "SCOPE", "ALGORITHM", "TIME", s.intervalHeading(), "TAIL", "MIN", "MAX",
-		"OUTLIERS", "ALGBW", "BUSBW", "LIMIT", "SHARE", "INTRA/CROSS", "PREDICTED", "#WRONG", "STAGED",
+		"OUTLIERS", "ALGBW", "BUSBW", "CEILING", "SHARE", "INTRA/CROSS", "PREDICTED", "#WRONG", "STAGED",
 		"CPU TIME", slowestHeading, "NETWORK"}
 	align := strings.Split("lllrrrrrrrrrrrrrrrll", "")
 	some := func(has func(m *record.Measurement) bool) bool { return slices.ContainsFunc(s.measurements, has) }
 	show := map[string]bool{
 		"INTRA/CROSS": len(s.scopes) > 1, "ALGORITHM": some(func(m *record.Measurement) bool { return m.Algorithm != "" }),
-		"LIMIT":        some(func(m *record.Measurement) bool { return m.Limit != nil }),
+		"CEILING":      some(func(m *record.Measurement) bool { return m.Limit != nil }),
 		"SHARE":        some(func(m *record.Measurement) bool { return m.Limit != nil }),
 		"NETWORK":      some(func(m *record.Measurement) bool { return congestionText(&m.Result) != "" }),
 		"STAGED":       some(hasStaged),

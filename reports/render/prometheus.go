@@ -42,7 +42,7 @@ func metrics() []metric {
 				}
 				return rate(m.Limit.GBps, true)
 			}},
-		{"busbw_limit_ratio", "Bus bandwidth over the hardware's ceiling.", (*record.Measurement).Share},
+		{"busbw_limit_ratio", "Bus bandwidth over the ideal bandwidth.", (*record.Measurement).Share},
 		{"busbw_skew_seconds", "Median difference of the first and last rank's start.",
 			func(m *record.Measurement) (float64, bool) { return optional(m.Skew) }},
 		{"busbw_wrong_elements", "Wrong elements in the data check, at least; absent where data was not checked.",
