@@ -124,3 +124,25 @@ func TestSavedOutputFailsOnlyWithEvidence(t *testing.T) {
 		}
 	}
 }
+
+// An error is dismissed only if the log shows that it preceded the last boot of the same node.
+func TestOnlyAnEarlierBootIsDismissed(t *testing.T) {
+	const (
+		boot = "[    0.000000] Linux version 6.8.0\n"
+		load = "[   12.000000] NVRM: loading NVIDIA UNIX x86_64 Kernel Module  580.95.05\n"
+		xid  = "[ 3600.000000] NVRM: Xid (PCI:0000:18:00): 79, pid=4000, GPU has fallen off the bus.\n"
+	)
+	on := func(day, line string) string { return day + "10:00:00 gpu1 kernel: " + line }
+	for name, c := range map[string]struct{ text, want string }{
+		"repaired":           {on("Jan  2 ", xid) + on("Jan  4 ", boot) + on("Jan  4 ", load), "p"},
+		"in the last year":   {on("Dec 30 ", xid) + on("Jan  4 ", boot) + on("Jan  4 ", load), "p"},
+		"cat kern.log*":      {on("Jan  8 ", xid) + on("Jan  4 ", boot) + on("Jan  4 ", load), "f"},
+		"in the next year":   {on("Jan  2 ", xid) + on("Dec 30 ", boot) + on("Dec 30 ", load), "f"},
+		"journalctl -r":      {on("Mon 2026-01-05 ", xid) + on("Sun 2026-01-04 ", load) + on("Sun 2026-01-04 ", boot), "f"},
+		"dmesg of two nodes": {boot + load + xid + boot + load, "f"},
+	} {
+		if got := statusesInText(t, c.text, nil); got != c.want {
+			t.Errorf("%s: status %q, expected %s", name, got, c.want)
+		}
+	}
+}

@@ -319,36 +319,9 @@ func joinWrapped(log []string) string {
 	return strings.Join(out, "\n")
 }
 
-// bootLine matches the kernel's first message.
-var bootLine = lazyregexp.New(`(?:^|kernel: |\[ *0\.\d+\] )Linux version \d`)
-
-// hasTime matches a message of the kernel. Saved output may also have the same words from /proc/version, after the log.
-var hasTime = lazyregexp.New(`kernel: |\] Linux version`)
-
-func isBoot(line string) bool {
-	return strings.Contains(line, "Linux version") && bootLine.MatchString(line)
-}
-
-// SinceLastBoot removes earlier boots from a log: no repair could clear their errors.
-func SinceLastBoot(log string) string {
-	start, at := 0, 0
-	for line := range strings.Lines(log) {
-		if isBoot(line) {
-			start = at
-		}
-		at += len(line)
-	}
-	return log[start:]
-}
-
 // checkKernelLog checks the last boot in one host's saved kernel log.
 func checkKernelLog(s section.Section) (out []record.Finding) {
-	for i, line := range slices.Backward(s.Lines) {
-		if isBoot(line) && hasTime.MatchString(line) {
-			s.Lines = s.Lines[i:]
-			break
-		}
-	}
+	s.Lines = withoutEarlierBoots(s)
 	xids, others := ParseKernel(joinWrapped(s.Lines), s.Node, "kernel log")
 	if len(xids) > 0 {
 		out = judge.Xids(xids, s.Node, "kernel log")
