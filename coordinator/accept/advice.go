@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
@@ -48,18 +47,18 @@ func (in *Input) conclude(r *Report) {
 		a = in.withNCCLError(a, r, retest)
 	}
 	if in.HungInNode && a.remedy != record.SuspectP2P { // another step comes first
-		a.note = strings.TrimPrefix(a.note+"; for the hang, "+record.SuspectP2P, "; ")
+		a.note = textfmt.Clauses(a.note, "for the hang, "+record.SuspectP2P)
 	}
 	if r.OK() && in.isRetest() {
 		command, note := in.deliveryAdvice()
-		a.command, a.note = command, strings.TrimPrefix(a.note+"; "+note, "; ")
+		a.command, a.note = command, textfmt.Clauses(a.note, note)
 	}
 	if len(in.ReplacedPartners) > 0 && slices.ContainsFunc(r.Nodes, func(n NodeReport) bool { return n.Status == Unverified }) {
 		reasons := textfmt.List(sliceutil.Map(in.ReplacedPartners, ReplacedPartner.String), 2) // too few may have remained
-		a.note = strings.TrimSuffix(textfmt.OneLine(reasons)+"; "+a.note, "; ")
+		a.note = textfmt.Clauses(textfmt.OneLine(reasons), a.note)
 	}
 	if hint := in.fasterInterface(); hint != "" {
-		a.note = strings.TrimSuffix(hint+"; "+a.note, "; ")
+		a.note = textfmt.Clauses(hint, a.note)
 	}
 	if len(r.Passing()) > 0 {
 		c.AddUnjudged(in.pathGap())

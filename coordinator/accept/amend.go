@@ -208,7 +208,7 @@ func (r *Report) amendAdvice(added []record.Finding, hadCauses bool) {
 		if !hadCauses { // the line says that there are none
 			c.Behind = ""
 		}
-		c.Behind = strings.TrimPrefix(c.Behind+"; "+first.Behind, "; ")
+		c.Behind = textfmt.Clauses(c.Behind, first.Behind)
 	}
 	if r.OK() {
 		return

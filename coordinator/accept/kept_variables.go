@@ -6,6 +6,7 @@ import (
 
 	"busbw/reports/base/lazyregexp"
 	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 )
 
 var ncclVariableName = lazyregexp.New(`\bNCCL_\w+`)
@@ -32,5 +33,5 @@ func (r *Report) noteKeptVariables() {
 	}
 	slices.Sort(names)
 	note := "if a fix changes " + strings.Join(slices.Compact(names), " or ") + ", also change it in the command, which sets the old value"
-	r.Conclusion.Note = strings.TrimPrefix(r.Conclusion.Note+"; "+note, "; ")
+	r.Conclusion.Note = textfmt.Clauses(r.Conclusion.Note, note)
 }

@@ -225,7 +225,7 @@ func (l *Limit) SetExpected(f *record.Finding) {
 }
 
 // origin returns the arithmetic behind the limit, and its source.
-func (l *Limit) origin() string { return strings.TrimPrefix(l.terms+"; "+l.Source, "; ") }
+func (l *Limit) origin() string { return textfmt.Clauses(l.terms, l.Source) }
 
 // finding compares v, in GB/s or seconds, with the limit.
 func (p *Profile) finding(l *Limit, node string, v float64) record.Finding {

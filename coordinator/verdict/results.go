@@ -1,8 +1,6 @@
 package verdict
 
 import (
-	"strings"
-
 	"busbw/coordinator/measure"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
@@ -54,7 +52,7 @@ func addPacketLoss(c *conclusion.Conclusion, records []record.Result) {
 	if len(texts) == 0 {
 		return
 	}
-	c.Behind = strings.TrimSuffix("warning: "+textfmt.Some(texts)+"; "+c.Behind, "; ")
+	c.Behind = textfmt.Clauses("warning: "+textfmt.Some(texts), c.Behind)
 	if c.Verdict == record.Pass {
 		c.Verdict = record.Warn
 	}

@@ -34,7 +34,7 @@ func (t *Tuning) costText(a *Advice) string {
 	if change.channels > 0 {
 		text += costOfChannels
 	}
-	return joinClauses(text, t.leanerText(a, a.Cost))
+	return textfmt.Clauses(text, t.leanerText(a, a.Cost))
 }
 
 // addedChannelsText is the part of the cost that JSON also lists as a warning, or "". a may be nil.
@@ -81,7 +81,7 @@ func (t *Tuning) leanerText(a *Advice, cost *SettingCost) (text string) {
 			most = change
 			own := slices.DeleteFunc(slices.Clone(s.Lines), func(l string) bool { return slices.Contains(t.Settings[0].Lines, l) })
 			subject := fmt.Sprintf("%s is as fast at every measured size, within %s, and", t.label(i), textfmt.Percent(t.Margin))
-			text = joinClauses(change.text(subject)+": "+textfmt.Printable(strings.Join(own, " && ")), t.unmeasuredRisk())
+			text = textfmt.Clauses(change.text(subject)+": "+textfmt.Printable(strings.Join(own, " && ")), t.unmeasuredRisk())
 		}
 	}
 	return text

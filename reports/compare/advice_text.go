@@ -3,7 +3,6 @@ package compare
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"busbw/reports/base/sliceutil"
@@ -39,10 +38,10 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 		gain += ", but " + a.loss
 	}
 	why := textfmt.SanitizeText(cmp.Or(a.Why, "its fresh launches are missing"))
-	c.Verdict, c.Advice = record.Unknown, joinClauses("NOT confirmed: "+name+", "+gain, why)
-	c.Note = joinClauses(a.Caution, t.inconclusiveText())
+	c.Verdict, c.Advice = record.Unknown, textfmt.Clauses("NOT confirmed: "+name+", "+gain, why)
+	c.Note = textfmt.Clauses(a.Caution, t.inconclusiveText())
 	if a.Setting != 0 && t.Settings[a.Setting].Unsafe {
-		c.Note = joinClauses("as in the baseline, NCCL_ALGO "+unsafeText, c.Note)
+		c.Note = textfmt.Clauses("as in the baseline, NCCL_ALGO "+unsafeText, c.Note)
 	}
 	const sweepAgain = "sweep again to confirm the advice"
 	var next string
@@ -55,7 +54,7 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 	case Unmatched:
 		c.Advice = "NOT confirmed for the job: with " + name + ", " + gain + " " + fresh
 	case Refuted:
-		c.Advice = joinClauses(t.keepText(), "NOT confirmed: "+name+", because "+why, fresh, a.loss)
+		c.Advice = textfmt.Clauses(t.keepText(), "NOT confirmed: "+name+", because "+why, fresh, a.loss)
 		next = keepSettings
 	case Skipped:
 		next = "install busbw with its tuner plugin on every node, then: " + cmp.Or(a.Resume, sweepAgain)
@@ -68,7 +67,7 @@ func (t *Tuning) concludeAdvice(c *conclusion.Conclusion, a *Advice) {
 		}
 	}
 	if a.Outcome != Refuted {
-		c.Advice = joinClauses(c.Advice, a.Risk)
+		c.Advice = textfmt.Clauses(c.Advice, a.Risk)
 	}
 	if t.Advice == nil { // the caller of Tune asked for no confirmation
 		c.Verdict, next = record.Pass, textfmt.Printable(strings.Join(a.Lines, "; "))
@@ -96,10 +95,6 @@ func (t *Tuning) gainTexts(a *Advice) (gain, fresh string) {
 	return "up to " + a.peak, fmt.Sprintf(
 		"in %d fresh launches: mean change %s at the improved sizes (95%% CI %s to %s), and %s over all sizes", g.Launches,
 		changeText(*g.Change), changeText(g.Between[0]), changeText(g.Between[1]), changeText(*a.Overall.Change))
-}
-
-func joinClauses(clauses ...string) string {
-	return strings.Join(slices.DeleteFunc(clauses, func(c string) bool { return c == "" }), "; ")
 }
 
 // instructions returns the shell lines of the advice, and what they affect: a sentence, and for the tuner file a row for

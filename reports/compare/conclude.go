@@ -31,7 +31,7 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	all := c.outcomes()
 	out.Speed = c.speedText(all)
 	if !c.hasJob && len(all) > 0 {
-		out.Title = joinClauses(c.headlineTexts(all[0], "")...)
+		out.Title = textfmt.Clauses(c.headlineTexts(all[0], "")...)
 	}
 	var notes []string
 	few, noisy := slices.ContainsFunc(all, outcome.few), false
@@ -59,7 +59,7 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		out.Verdict = record.Unknown
 	}
 	if stalls := c.stallsText(); stalls != "" {
-		out.Title, out.Behind = stalls, joinClauses(stalls, out.Behind)
+		out.Title, out.Behind = stalls, textfmt.Clauses(stalls, out.Behind)
 	}
 	out.Cost = c.costText()
 	if c.pooling != "" {
@@ -130,14 +130,14 @@ func (c *Comparison) outcomes() (all []outcome) {
 func (c *Comparison) speedText(all []outcome) string {
 	switch {
 	case c.hasJob || len(all) == 0:
-		return joinClauses(sliceutil.Map(all, func(o outcome) string {
+		return textfmt.Clauses(sliceutil.Map(all, func(o outcome) string {
 			if o.sizes == 0 {
 				return c.absentText(o.side)
 			}
 			return c.jobText(o)
 		})...)
 	case len(all) > 1:
-		return joinClauses(c.rankingTexts(all)...)
+		return textfmt.Clauses(c.rankingTexts(all)...)
 	case all[0].sizes == 0:
 		return c.absentText(all[0].side)
 	}
@@ -147,7 +147,7 @@ func (c *Comparison) speedText(all []outcome) string {
 	if t := c.contest(all); t.curves != nil {
 		lines = append(lines, c.leadsText(c.leads(t.curves[0], t.variants)))
 	}
-	return joinClauses(lines...)
+	return textfmt.Clauses(lines...)
 }
 
 // summaryText follows a variant's headline with what holds over all its sizes.

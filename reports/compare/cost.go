@@ -189,7 +189,7 @@ func CostOfRun(results []record.Result) string {
 	if c.StartupSeconds != nil {
 		startup = "start-up took " + c.startupText()
 	}
-	return joinClauses(memory, startup)
+	return textfmt.Clauses(memory, startup)
 }
 
 // costText describes the variant that adds most to the baseline's cost, and the one that saves most.
@@ -205,7 +205,7 @@ func (c *Comparison) costText() string {
 			leanest, leanestText = change, change.text(c.label(side))
 		}
 	}
-	return joinClauses(largestText, leanestText)
+	return textfmt.Clauses(largestText, leanestText)
 }
 
 const costRule = "|---|--:|--:|--:|"

@@ -62,7 +62,7 @@ func ApplyGate(c *Comparison, by float64) Gate {
 		g.nameFasterFiles(c, d.slow, threshold)
 	default:
 		g.Hidden = c.hiddenLossText(threshold)
-		end.Note = joinClauses(g.Hidden, end.Note)
+		end.Note = textfmt.Clauses(g.Hidden, end.Note)
 	}
 	return g
 }
@@ -76,7 +76,7 @@ func (g *Gate) nameFasterFiles(c *Comparison, slow []Row, by float64) {
 func (g *Gate) leaveUndecided(why, next string) {
 	g.Conclusion.MarkIncomplete(why)
 	g.Conclusion.Propose(conclusion.StepUndecided, next)
-	g.Undecided = joinClauses(why, next)
+	g.Undecided = textfmt.Clauses(why, next)
 }
 
 // stopsText names the first variant whose launches may have hung, or returns "".

@@ -40,7 +40,7 @@ func (t *Tuning) addJobDifferences(c *conclusion.Conclusion) {
 	if more := len(all) - maxNamed; more > 0 {
 		texts = append(texts, textfmt.Count(more, "more difference"))
 	}
-	c.Advice = joinClauses(c.Advice, "this may not hold for the job: "+strings.Join(texts, "; "))
+	c.Advice = textfmt.Clauses(c.Advice, "this may not hold for the job: "+strings.Join(texts, "; "))
 	isMeasured := t.Advice != nil && (t.Advice.Outcome == Unmatched || t.Advice.Outcome == Refuted)
 	if t.Cures == nil && (isMeasured || c.Verdict == record.Pass) {
 		remedies := sliceutil.Distinct(sliceutil.Map(all, func(d JobDifference) string { return d.Remedy }))

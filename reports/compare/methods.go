@@ -217,7 +217,7 @@ func (c *Comparison) methodsOf(side int) []methodChange {
 func (c *Comparison) methodAdvice(all []outcome) string {
 	for _, o := range all {
 		if changes := c.methodsOf(o.side); changes != nil {
-			return joinClauses(sliceutil.Map(changes, func(m methodChange) string { return m.step })...)
+			return textfmt.Clauses(sliceutil.Map(changes, func(m methodChange) string { return m.step })...)
 		}
 	}
 	return ""

@@ -80,7 +80,7 @@ func (c *Comparison) judgeMeans(side int) {
 		if x, mean := &c.Rows[i].Cells[side], &means.Rows[i].Cells[side]; mean.Verdict == Slower {
 			x.MeanLoss = newMeanLoss(*mean.Change, *x.Change, *mean.P, c.Margin)
 			if x.MeanLoss.isStall() {
-				x.Why = joinClauses(x.MeanLoss.text(), x.Why)
+				x.Why = textfmt.Clauses(x.MeanLoss.text(), x.Why)
 			}
 		}
 	}

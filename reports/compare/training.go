@@ -243,7 +243,7 @@ func (r *NodeRow) texts() []string {
 		note = "late: " + textfmt.Percent(r.Late)
 	}
 	if !r.Own {
-		note = joinClauses(note, "not in the test")
+		note = textfmt.Clauses(note, "not in the test")
 	}
 	return []string{textfmt.Size(r.Bytes), textfmt.SanitizeNode(r.Node), textfmt.Rate(r.Job),
 		textfmt.Rate(r.Tested), textfmt.Percent(r.Share), note}

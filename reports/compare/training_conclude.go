@@ -34,7 +34,7 @@ func (c *Comparison) jobText(o outcome) string {
 	if o.loss == at {
 		return text
 	}
-	return joinClauses(text, c.lossText(o, ""))
+	return textfmt.Clauses(text, c.lossText(o, ""))
 }
 
 // largestChange returns the row with a variant's largest change. Significant changes come first, and those that were tested in

@@ -51,7 +51,7 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 		}
 		findings = append(findings, text+": the variable "+cmp.Or(t.Settings[e.Setting].whyUnsafe, unsafeText))
 	}
-	c.Behind = joinClauses(t.gpuProcesses, joinClauses(t.stallsText(), strings.Join(findings, "; ")))
+	c.Behind = textfmt.Clauses(t.gpuProcesses, t.stallsText(), strings.Join(findings, "; "))
 	switch {
 	case t.Cures != nil:
 		t.concludeCure(&c)
@@ -71,20 +71,20 @@ func (t *Tuning) Conclude() conclusion.Conclusion {
 		t.concludeWithoutAdvice(&c)
 	}
 	if w := t.Workload; w != nil {
-		c.Advice, c.Speed = joinClauses(c.Advice, w.unmeasuredText()), cmp.Or(w.largestTimes, c.Speed)
+		c.Advice, c.Speed = textfmt.Clauses(c.Advice, w.unmeasuredText()), cmp.Or(w.largestTimes, c.Speed)
 		t.addJobDifferences(&c)
 	}
 	t.addErrorCause(&c)
 	c.Title = conclusion.SpeedLines(c.Advice)[0]
 	c.Cost = t.costText(a)
 	if slices.ContainsFunc(t.baseline, func(r record.Result) bool { return r.Engine == record.NativeEngine }) {
-		c.Note = joinClauses(nativeSweepNote, c.Note)
+		c.Note = textfmt.Clauses(nativeSweepNote, c.Note)
 	}
 	c.AddUnjudged(t.unjudged()...)
 	c.AddUnjudged(conclusion.LoweredSizes(t.baseline))
-	c.Note = joinClauses(c.Note, t.resumeNote)
+	c.Note = textfmt.Clauses(c.Note, t.resumeNote)
 	// A setting may be meant to change the link, so that is no gap.
-	c.Note = joinClauses(c.Note, textfmt.Some(sliceutil.Map(t.carriers, func(change carrierChange) string { return change.text })))
+	c.Note = textfmt.Clauses(c.Note, textfmt.Some(sliceutil.Map(t.carriers, func(change carrierChange) string { return change.text })))
 	if first := slices.IndexFunc(t.Settings, func(s Tried) bool { return s.Out != "" }); first >= 0 {
 		c.Data = disqualifiedText(textfmt.List(out, 3), t.Settings[first].Why)
 		c.Fail(disqualified)
@@ -102,7 +102,7 @@ const disqualified = "a setting is disqualified"
 
 // disqualifiedText says which settings are disqualified, and why the first one is.
 func disqualifiedText(settings, why string) string {
-	return joinClauses("FAILED with "+settings+": disqualified, regardless of speed", textfmt.SanitizeText(why))
+	return textfmt.Clauses("FAILED with "+settings+": disqualified, regardless of speed", textfmt.SanitizeText(why))
 }
 
 // addErrorCause names the first known cause of a failure. Its remedy is the next step, unless the sweep could compare settings.
@@ -118,7 +118,7 @@ func (t *Tuning) addErrorCause(c *conclusion.Conclusion) {
 	case i == 0 && t.LacksBaseline(), !t.Settings[0].failed && t.AllFailed():
 		c.AddErrorCause(cause)
 	default:
-		c.Behind = joinClauses(c.Behind, "with "+t.label(i)+", "+conclusion.DescribeErrorCause(cause), textfmt.OneLine(cause.Remedy))
+		c.Behind = textfmt.Clauses(c.Behind, "with "+t.label(i)+", "+conclusion.DescribeErrorCause(cause), textfmt.OneLine(cause.Remedy))
 	}
 }
 

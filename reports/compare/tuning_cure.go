@@ -49,12 +49,12 @@ func (t *Tuning) concludeCure(c *conclusion.Conclusion) {
 	if others := t.Cures[1:]; len(others) > 0 {
 		c.Advice += "; so did those of " + textfmt.Some(sliceutil.Map(others, t.label))
 	}
-	c.Note = joinClauses(cure.caution, t.unmeasuredRisk())
+	c.Note = textfmt.Clauses(cure.caution, t.unmeasuredRisk())
 	if t.breaksJobs(t.Cures[0]) {
-		c.Note = joinClauses(c.Note, "NCCL_ALGO "+unsafeText)
+		c.Note = textfmt.Clauses(c.Note, "NCCL_ALGO "+unsafeText)
 	}
 	if slices.Contains(cure.Lines, "export "+conclusion.WithoutP2P) && !t.Settings[0].cause.IsKnown() {
-		c.Note = joinClauses(c.Note, conclusion.PeerSettings{}.Repair())
+		c.Note = textfmt.Clauses(c.Note, conclusion.PeerSettings{}.Repair())
 	}
 	c.Propose(conclusion.StepAdvice, "add to your job, and to further sweeps: "+cmp.Or(strings.Join(cure.Lines, "; "), name))
 }

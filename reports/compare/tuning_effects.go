@@ -138,7 +138,7 @@ func (t *Tuning) findSideEffects() {
 		s := &t.Settings[i]
 		effect := s.Cost.against(t.Settings[0].Cost).text("it")
 		if t.stalls(i) {
-			effect = joinClauses(effect, "it stalls in some iterations")
+			effect = textfmt.Clauses(effect, "it stalls in some iterations")
 		}
 		if s.Inert && effect != "" {
 			s.Inert, s.Effects = false, []string{effect}

@@ -71,7 +71,7 @@ func (t *Tuning) concludeSpeed(out *conclusion.Conclusion, c *Comparison) {
 		return
 	}
 	first := all[0]
-	figures, ranges := joinClauses(c.headlineTexts(first, "")...), joinClauses(c.rangeTexts(first)...)
+	figures, ranges := textfmt.Clauses(c.headlineTexts(first, "")...), textfmt.Clauses(c.rangeTexts(first)...)
 	if a := t.advice(); a != nil {
 		loss := c.lossText(first, c.tableOf(first.headline))
 		if a.Setting == 0 { // the tuner file's rules are listed with their own ranges
@@ -80,7 +80,7 @@ func (t *Tuning) concludeSpeed(out *conclusion.Conclusion, c *Comparison) {
 				loss += ", which the tuner file avoids"
 			}
 		}
-		out.Speed = joinClauses(figures, loss, ranges)
+		out.Speed = textfmt.Clauses(figures, loss, ranges)
 		return
 	}
 	var losers []string
@@ -89,7 +89,7 @@ func (t *Tuning) concludeSpeed(out *conclusion.Conclusion, c *Comparison) {
 			losers = append(losers, t.label(o.side)+" ("+c.lossText(o, "")+")")
 		}
 	}
-	out.Speed = joinClauses(figures, c.summaryText(first), ranges)
+	out.Speed = textfmt.Clauses(figures, c.summaryText(first), ranges)
 	if losers != nil {
 		out.Speed += "; other settings that are slower at some sizes: " + textfmt.Some(losers)
 	}

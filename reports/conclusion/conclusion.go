@@ -47,30 +47,22 @@ type Conclusion struct {
 	notes       string    // the part of Note before the inversion
 	inversion   inversion // ends Note
 	metMinimums []string  // the thresholds that Speed says are met
-	allTests    string    // the speeds of all tests of several runs; Speed begins with the first of them
+	allTests    []string  // the speeds of all tests of several runs; Speed begins with the first of them
 }
 
 // AddNote puts a note before the others, the last of which may end with a command.
 func (c *Conclusion) AddNote(note string) {
-	c.notes, c.Note = joinParts(note, c.notes), joinParts(note, c.Note)
+	c.notes, c.Note = textfmt.Clauses(note, c.notes), textfmt.Clauses(note, c.Note)
 }
 
 // AddWarningOf puts the findings of other files before those of c, and prefers their step. It leaves the verdict as it is.
 func (c *Conclusion) AddWarningOf(other *Conclusion) {
-	c.Behind, c.Expected = joinParts(other.Behind, c.Behind), joinParts(other.Expected, c.Expected)
+	c.Behind, c.Expected = textfmt.Clauses(other.Behind, c.Behind), textfmt.Clauses(other.Expected, c.Expected)
 	c.Slow = c.Slow || other.Slow
 	if step := other.Step(); step.Kind != NoStep {
 		c.DropStep()
 		c.Propose(step.Kind, step.Text)
 	}
-}
-
-// joinParts joins the parts of a line, either of which may be empty.
-func joinParts(first, second string) string {
-	if first == "" || second == "" {
-		return first + second
-	}
-	return first + "; " + second
 }
 
 // Labels of the lines of a conclusion.

@@ -2,7 +2,6 @@ package conclusion
 
 import (
 	"slices"
-	"strings"
 
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
@@ -64,7 +63,7 @@ func (c *Conclusion) AddErrorCause(cause record.ErrorCause) {
 	if !cause.IsKnown() || c.Step().Kind == StepFailedJob { // only the first cause is named
 		return
 	}
-	c.Behind = strings.TrimSuffix(DescribeErrorCause(cause)+"; "+c.Behind, "; ")
+	c.Behind = textfmt.Clauses(DescribeErrorCause(cause), c.Behind)
 	c.Propose(StepFailedJob, textfmt.OneLine(cause.Remedy))
 }
 

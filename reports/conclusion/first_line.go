@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 )
 
@@ -46,14 +47,14 @@ func (c *Conclusion) firstLine() (line string) {
 		if label := group[0].label(); label != "" {
 			texts[0] = label + ": " + texts[0]
 		}
-		line = joinParts(line, strings.Join(texts, "; "))
+		line = textfmt.Clauses(line, strings.Join(texts, "; "))
 	}
 	if len(stated) == 1 {
-		line = joinParts(line, stated[0].Aside)
+		line = textfmt.Clauses(line, stated[0].Aside)
 	}
 	statesPass := len(stated) > 0 && (stated[0].Verdict == record.Pass || stated[0].Verdict == record.Warn)
 	if statesPass && c.Has(Omission) {
-		line = joinParts(line, PartlyJudged)
+		line = textfmt.Clauses(line, PartlyJudged)
 	}
 	return line
 }

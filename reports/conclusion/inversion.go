@@ -33,7 +33,7 @@ func (c *Conclusion) SweepWith(command string) {
 }
 
 func (c *Conclusion) setInversion(v inversion) {
-	c.inversion, c.Note = v, joinParts(c.notes, v.String())
+	c.inversion, c.Note = v, textfmt.Clauses(c.notes, v.String())
 }
 
 // A worstInversion is the inversion with the largest factor so far, or the zero value.

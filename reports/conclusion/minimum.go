@@ -80,7 +80,7 @@ func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, sour
 	if len(below) == 0 {
 		met := fmt.Sprintf("meets %s %s GB/s", source, textfmt.PreciseRate(minimum))
 		if c.OK() && !slices.Contains(c.metMinimums, met) { // once for all runs
-			c.Speed, c.metMinimums = joinParts(c.Speed, met), append(slices.Clip(c.metMinimums), met)
+			c.Speed, c.metMinimums = textfmt.Clauses(c.Speed, met), append(slices.Clip(c.metMinimums), met)
 		}
 		return false
 	}

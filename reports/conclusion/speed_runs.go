@@ -78,7 +78,7 @@ func (c *Conclusion) setSpeedOfRuns(results []record.Result, speeds *runHeadline
 	}
 	// Uneven tests come first, so that the title and a shortened list keep the slow run.
 	slices.SortStableFunc(parts, func(a, b speedPart) int { return cmp.Compare(b.spread, a.spread) })
-	all := strings.Join(sliceutil.Map(parts, func(p speedPart) string { return p.text }), "; ")
+	all := sliceutil.Map(parts, func(p speedPart) string { return p.text })
 	c.Speed, c.Title = firstTests(all, maxTests), parts[0].title
 	if !isSeries {
 		c.allTests = all
@@ -127,11 +127,10 @@ func spreadOf(runs []*record.Measurement) float64 {
 	return slowest.Stats.Median / fastest.Stats.Median
 }
 
-// firstTests shortens a speed line to n tests.
-func firstTests(speed string, n int) string {
-	tests := SpeedLines(speed)
+// firstTests returns a speed line with at most n tests.
+func firstTests(tests []string, n int) string {
 	if len(tests) <= n {
-		return speed
+		return strings.Join(tests, "; ")
 	}
 	return strings.Join(tests[:n], "; ") + ", and " + textfmt.Count(len(tests)-n, "more test")
 }

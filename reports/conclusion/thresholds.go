@@ -90,7 +90,7 @@ func (c *Conclusion) CheckProfile(profile string, found []record.Finding) (misse
 		c.Add(Reason{Kind: LimitsMet, Text: name})
 		return false
 	}
-	c.Speed = strings.TrimPrefix(c.Speed+"; "+text, "; ")
+	c.Speed = textfmt.Clauses(c.Speed, text)
 	return len(below) > 0
 }
 

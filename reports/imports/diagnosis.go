@@ -158,7 +158,7 @@ func addPassedAlike(c *conclusion.Conclusion, trials []*trial) bool {
 	if text == "" {
 		return false
 	}
-	c.Behind = strings.TrimPrefix(c.Behind+"; "+text, "; ")
+	c.Behind = textfmt.Clauses(c.Behind, text)
 	if step := c.Step(); step.Kind == conclusion.StepFailedJob || step.Kind == conclusion.StepUnknownCause {
 		c.DropStep()
 		c.Propose(step.Kind, "repeat both jobs, and compare what NCCL does not log, such as their scripts and images; only a guess: "+step.Text)
@@ -196,7 +196,7 @@ func explainFailure(c *conclusion.Conclusion, differences, causes []record.Findi
 		return addPassedAlike(c, trials) || cause.Got != ""
 	}
 	f := like.finding()
-	c.Behind = strings.TrimPrefix(c.Behind+"; "+f.Got, "; ")
+	c.Behind = textfmt.Clauses(c.Behind, f.Got)
 	if isKnown := c.Step().Kind == conclusion.StepFailedJob && cause.Rank == record.KnownCause; isKnown {
 		if like.avoidsFastPath() { // the remedy repairs that path
 			return true

@@ -208,7 +208,7 @@ func pageRows(c *conclusion.Conclusion, hasGrid bool) [][2]string {
 	}
 	speeds, rest := conclusion.SpeedLines(c.Speed), *c // the limit is about the first operation
 	rest.Speed, rest.Limit = strings.Join(speeds[1:], "; "), ""
-	return slices.Insert(rest.Rows(), 0, [2]string{conclusion.SpeedLabel, strings.TrimSuffix(speeds[0]+"; "+c.Limit, "; ")})
+	return slices.Insert(rest.Rows(), 0, [2]string{conclusion.SpeedLabel, textfmt.Clauses(speeds[0], c.Limit)})
 }
 
 // acceptanceRows adapts the rows of a conclusion to the acceptances, if there are any. Each of several has its own.

@@ -140,7 +140,7 @@ func (grids portGrids) writeMarkdown(b *bytes.Buffer) {
 func (grids portGrids) page() pagePlan {
 	p := pagePlan{Name: "Tests of ports", IsMeasured: true, Basis: []headerRow{{"note", portGridLegend}}}
 	for _, g := range grids {
-		caption := strings.TrimSuffix(g.title+"; "+g.settings, "; ")
+		caption := textfmt.Clauses(g.title, g.settings)
 		p.Tables = append(p.Tables, &pageTable{Name: g.title, Label: g.title, Caption: caption, Heads: g.Heads[0], Rows: g.Rows})
 	}
 	return p

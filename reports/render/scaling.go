@@ -130,7 +130,7 @@ func gridFacts(runs, failed [][]*record.Result) []headerRow {
 		what = textfmt.Count(n, "run")
 	}
 	parts := []string{what, textfmt.Some(sliceutil.Distinct(sources)), textfmt.Some(sliceutil.Distinct(gpus))}
-	facts := []headerRow{{"measured", strings.TrimSuffix(strings.Join(parts, "; "), "; ")}}
+	facts := []headerRow{{"measured", textfmt.Clauses(parts...)}}
 	facts = append(facts, sliceutil.Distinct(hosts)...)
 	facts = append(facts, sliceutil.Filter(headerRows(own), func(h headerRow) bool { return h.Label != scopesLabel })...)
 	if len(common) > 0 && own == nil {

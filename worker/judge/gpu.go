@@ -88,7 +88,7 @@ func GPUMemory(gpus []record.GPU, from Origin, node string) []record.Finding {
 			if v == record.Fail || f.Verdict == record.Pass {
 				f.Verdict, f.Remedy = v, remedy
 			}
-			f.Got = strings.TrimPrefix(f.Got+"; "+got, "; ")
+			f.Got = textfmt.Clauses(f.Got, got)
 		}
 		yes := func(name string, b *bool) bool {
 			if b != nil {

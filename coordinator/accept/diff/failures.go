@@ -52,7 +52,7 @@ func (c *Comparison) setback() (text, remedy string) {
 		return "", ""
 	}
 	own := variant.Report.Conclusion // for example, it was interrupted
-	return variant.Label + ": " + textfmt.SanitizeText(strings.TrimSuffix(own.Nodes+"; "+own.Behind, "; ")), ""
+	return variant.Label + ": " + textfmt.SanitizeText(textfmt.Clauses(own.Nodes, own.Behind)), ""
 }
 
 // failureText returns a text such as "gpu[000-007]: NCCL's network: sockets, expected the node's RDMA ports".

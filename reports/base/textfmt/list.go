@@ -28,6 +28,11 @@ func Some(names []string) string {
 // Names is List for a line of its own: it gives up to twelve names.
 func Names(names []string) string { return List(names, 12) }
 
+// Clauses joins the parts of a line with semicolons, and skips the empty ones.
+func Clauses(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(parts), func(part string) bool { return part == "" }), "; ")
+}
+
 // AppendUnique appends those of more that list does not contain yet.
 func AppendUnique(list []string, more ...string) []string {
 	for _, s := range more {
