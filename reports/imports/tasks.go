@@ -143,6 +143,7 @@ func ReadTasks(files []textio.Source, checker Checker, emit func(record.Result) 
 	if text == nil {
 		return nil, err
 	}
+	text.Damage = cmp.Or(all.damage, text.Damage)
 	for _, f := range text.Findings {
 		for i := range f.Evidence {
 			f.Evidence[i].From = all.locate(f.Evidence[i].From)
@@ -157,6 +158,7 @@ type concatenation struct {
 	in     *textio.Text
 	lines  int   // so far
 	before []int // the lines before each file that has been opened
+	damage error // about the first file that is truncated
 }
 
 func (c *concatenation) Read(p []byte) (n int, err error) {
@@ -170,7 +172,11 @@ func (c *concatenation) Read(p []byte) (n int, err error) {
 		c.before = append(c.before, c.lines)
 	}
 	n, err = c.in.Read(p)
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) { // a killed task may leave a truncated file
+	isTruncated := errors.Is(err, io.ErrUnexpectedEOF)
+	if isTruncated { // the other files may still show why its task was killed
+		c.damage = cmp.Or(c.damage, fmt.Errorf("%s: the compressed file is truncated", c.files[len(c.before)-1].Path))
+	}
+	if isTruncated || errors.Is(err, io.EOF) {
 		c.close()
 		n, err = copy(p, "\n"), nil
 	}

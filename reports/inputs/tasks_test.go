@@ -1,6 +1,8 @@
 package inputs
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -357,6 +359,30 @@ func TestLaunchesAtTheSameTimeKeepTheirHosts(t *testing.T) {
 	for _, r := range set.Records {
 		if hasFailed(set) || r.Ranks != 2 || r.Nodes != 1 {
 			t.Fatalf("%d ranks on %q: %s", r.Ranks, r.Hosts, set.Ends.Failure(set.Results))
+		}
+	}
+}
+
+// The lost end of a task's file may have its error.
+func TestATruncatedFileOfATaskIsUnread(t *testing.T) {
+	l := launch{id: 1, op: "all_reduce", nodes: 2, perNode: 1, gpus: 1}
+	for cut := range 2 {
+		dir := t.TempDir()
+		for task, text := range []string{plain(l.banner(), l.devices(0), l.table()), plain(l.devices(1))} {
+			var packed bytes.Buffer
+			w := gzip.NewWriter(&packed)
+			fmt.Fprint(w, text)
+			w.Flush()
+			if task != cut {
+				w.Close()
+			}
+			if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("job-%d.out.gz", task)), packed.Bytes(), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		set, err := Read([]string{dir}, Options{})
+		if len(set.Unread) != 1 || err == nil || !strings.Contains(err.Error(), fmt.Sprintf("job-%d.out.gz", cut)) {
+			t.Errorf("task %d is truncated: unread %v, error %v", cut, set.Unread, err)
 		}
 	}
 }
