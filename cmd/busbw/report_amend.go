@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -69,7 +70,7 @@ func (f *reportFlags) amend(errs io.Writer, r *report, accepted *inputs.File, no
 	if err != nil {
 		return fmt.Errorf("%s: %w", accepted.Path, err)
 	}
-	if err := r.others.addEvidence(errs, nodes, captures, amended); err != nil {
+	if err := r.others.addEvidence(errs, nodes, captures); err != nil {
 		ofAll = *verdict.Ended(ofAll, err)
 	}
 	amended.Amend(verdict.Amendment(stored, &ofAll, nodes, r.filesBeside(accepted)))
@@ -92,7 +93,7 @@ func (f *reportFlags) amend(errs io.Writer, r *report, accepted *inputs.File, no
 }
 
 // addEvidence judges the tool output for an acceptance: that of the fabric for the cluster, and the rest for its nodes.
-func (o *otherInputs) addEvidence(errs io.Writer, nodes *verdict.NodeEvidence, captures []capture.File, accepted *accept.Report) error {
+func (o *otherInputs) addEvidence(errs io.Writer, nodes *verdict.NodeEvidence, captures []capture.File) error {
 	var ofFabric, ofNodes []capture.File
 	for _, f := range captures {
 		if f.IsOfFabric() {
@@ -115,10 +116,7 @@ func (o *otherInputs) addEvidence(errs io.Writer, nodes *verdict.NodeEvidence, c
 	if err != nil {
 		return err
 	}
-	unnamed := ofNodes[0].Path // it matches no node
-	if len(accepted.Nodes) == 1 {
-		unnamed = accepted.Nodes[0].Node
-	}
-	nodes.AddChecks(found, unnamed, o.check.loadedProfile)
+	path := ofNodes[0].Path // as a name, it matches no node
+	nodes.AddChecks(found, cmp.Or(nodes.NodeOfFile(path), path), o.check.loadedProfile)
 	return nil
 }

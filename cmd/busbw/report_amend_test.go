@@ -34,6 +34,8 @@ func TestOtherInputsAmendAnAcceptance(t *testing.T) {
 	must(t, err)
 	pass, fail := dcgmOutput("Pass"), dcgmOutput("Fail")
 	const narrowLink = "Switch: 0x00000000000000b1 leaf1:\n   7    1[  ] ==( 1X 53.125 Gbps Active/  LinkUp)==>  11    1[  ] \"a HCA-1\" ( Could be 4X)\n"
+	clitest.WriteFile(t, "diag.txt", fail)
+	failedCheck, _, _ := runHere(t, "check --from diag.txt --format json") // like that of a node itself, it has no name
 	type files = map[string]string
 	for name, c := range map[string]struct {
 		files    files
@@ -48,6 +50,7 @@ func TestOtherInputsAmendAnAcceptance(t *testing.T) {
 		"no_name":     {files{"diag.txt": pass}, exitFail, "pppp"},
 		"damaged":     {files{"gpu000.txt": pass, "gpu001.txt.xz": "\xfd7zXZ\x00"}, exitFail, "pupp"},
 		"fabric":      {files{"gpu000/iblinkinfo.txt": narrowLink}, exitFound, "pppp"},
+		"saved_check": {files{"gpu002.json": failedCheck}, exitFound, "ppfp"},
 		"log":         {files{"gpu003.log": logPassed + lostGPU}, exitFound, "pppu"},
 	} {
 		for file, text := range c.files {

@@ -90,15 +90,15 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 
 // evidenceOfMeasurements returns what the results, logs and pair tables show about single nodes, apart from acceptances.
 func (r *report) evidenceOfMeasurements() *verdict.NodeEvidence {
-	nodes := &verdict.NodeEvidence{Known: verdict.KnownNodes(&r.set.Loaded, r.tables)}
+	nodes := verdict.NewNodeEvidence(&r.set.Loaded, r.tables)
 	nodes.AddTables(r.tables)
 	if r.results != nil {
 		nodes.AddLimits(r.results.Limits)
 	}
-	if checks := r.set.Attachments.Checks(); len(checks) > 0 {
-		nodes.Add(checks, verdict.OfChecks(checks, nil, nil).Statuses)
-	}
 	for _, file := range sliceutil.Pointers(r.set.Files) {
+		if checks := file.Text.Attachments.Checks(); len(checks) > 0 {
+			nodes.AddChecks(slices.Clone(checks), nodes.NodeOfFile(file.Path), nil)
+		}
 		if why, hosts := file.Fault(); why != "" {
 			nodes.AddFailedJob(file.Path, why, hosts)
 		}

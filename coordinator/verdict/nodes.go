@@ -21,11 +21,26 @@ type NodeEvidence struct {
 	Findings []record.Finding
 	Statuses []accept.NodeStatus
 
-	fabric conclusion.Conclusion
+	onlyNode string // of the only acceptance, if that has no other
+	fabric   conclusion.Conclusion
 }
 
-// KnownNodes returns the nodes that acceptances, results and pair tables name. Tool output is matched with them.
-func KnownNodes(loaded *imports.Loaded, tables []PairTable) nodename.Index {
+// NewNodeEvidence returns one that knows the nodes of some inputs.
+func NewNodeEvidence(loaded *imports.Loaded, tables []PairTable) *NodeEvidence {
+	e := &NodeEvidence{Known: knownNodes(loaded, tables)}
+	if accepted := loaded.Attachments.Accepted; len(accepted) == 1 && len(accepted[0].Nodes) == 1 {
+		e.onlyNode = accepted[0].Nodes[0].Node
+	}
+	return e
+}
+
+// NodeOfFile returns the node of a file whose content names none, or "".
+func (e *NodeEvidence) NodeOfFile(path string) string {
+	return cmp.Or(e.Known.InPath(path), e.onlyNode)
+}
+
+// knownNodes returns the nodes that acceptances, results and pair tables name. Tool output is matched with them.
+func knownNodes(loaded *imports.Loaded, tables []PairTable) nodename.Index {
 	known := nodename.NewIndex(nil)
 	add := func(names []string, hostNames map[string]string) {
 		for _, n := range nodename.Named(names, hostNames) {
@@ -89,7 +104,7 @@ func (e *NodeEvidence) AddTables(tables []PairTable) {
 			}
 		case t.End.Failed():
 			f := record.Finding{ID: findingid.Pairs, Verdict: record.Fail, Subject: t.Name, Got: cmp.Or(t.End.Behind, t.End.Reason())}
-			e.addMiss(f, e.Known.InPath(t.File))
+			e.addMiss(f, e.NodeOfFile(t.File))
 		}
 	}
 }
@@ -114,7 +129,7 @@ func (e *NodeEvidence) Describe() string {
 	return accept.DescribeStatuses(accept.WorstStatuses(e.Statuses))
 }
 
-// AddChecks adds the findings of tool output. If none names a node, all are of the node unnamed. p may be nil.
+// AddChecks adds the findings of checks. If none names a node, all are of the node unnamed. p may be nil.
 func (e *NodeEvidence) AddChecks(found []record.Finding, unnamed string, p *profile.Profile) {
 	if !slices.ContainsFunc(found, func(f record.Finding) bool { return f.Node != "" }) {
 		for i := range found {
