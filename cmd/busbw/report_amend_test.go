@@ -51,6 +51,7 @@ func TestOtherInputsAmendAnAcceptance(t *testing.T) {
 		"damaged":     {files{"gpu000.txt": pass, "gpu001.txt.xz": "\xfd7zXZ\x00"}, exitFail, "pupp"},
 		"fabric":      {files{"gpu000/iblinkinfo.txt": narrowLink}, exitFound, "pppp"},
 		"saved_check": {files{"gpu002.json": failedCheck}, exitFound, "ppfp"},
+		"collected":   {files{"gpu001/gpu000.txt": pass, "gpu001/gpu077.txt": fail}, exitFail, "pppp"},
 		"log":         {files{"gpu003.log": logPassed + lostGPU}, exitFound, "pppu"},
 	} {
 		for file, text := range c.files {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unicode"
 
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
@@ -161,32 +162,47 @@ func isPartOfAddress(text string) bool {
 }
 
 // InPath returns the node that a path names between separators, as in "dcgm/gpu01-diag.txt", or "". The last element that has one
-// counts, and in it the longest name.
+// counts, and in it the longest name. A later name of the same series is that of an unknown node, as in "gpu01/collected/gpu77.txt".
 func (x Index) InPath(path string) string {
 	if len(x.exact) == 0 {
 		return ""
 	}
-	for _, element := range slices.Backward(strings.Split(path, "/")) {
+	elements := strings.Split(path, "/")
+	for at, element := range slices.Backward(elements) {
 		starts, ends := []int{0}, []int{}
 		for i, c := range element {
 			if strings.ContainsRune("-_. ", c) {
 				starts, ends = append(starts, i+1), append(ends, i)
 			}
 		}
-		best, length := "", 0
+		var best, written string
 		for _, start := range starts {
 			for _, end := range append(ends, len(element)) {
-				if end-start <= length {
+				if end-start <= len(written) {
 					continue
 				}
 				if name, ok := x.Find(Node{Name: element[start:end]}); ok {
-					best, length = name, end-start
+					best, written = name, element[start:end]
 				}
 			}
+		}
+		if hasSibling(strings.Join(elements[at+1:], "/"), written) {
+			return ""
 		}
 		if best != "" {
 			return best
 		}
 	}
 	return ""
+}
+
+// hasSibling reports whether a text has a numbered name with any digits in the place of its own.
+func hasSibling(text, name string) bool {
+	mask := func(c rune) rune {
+		if unicode.IsDigit(c) {
+			return '0'
+		}
+		return c
+	}
+	return strings.ContainsFunc(name, unicode.IsDigit) && strings.Contains(strings.Map(mask, text), strings.Map(mask, name))
 }
