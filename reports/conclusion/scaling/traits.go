@@ -136,9 +136,7 @@ func (all *kindWords) set(kind traitKind, prefix, value string) {
 // often have another value in each job.
 func Settings(r *record.Result) map[string]string {
 	settings := maps.Clone(record.Redact(r.Config))
-	maps.DeleteFunc(settings, func(name, value string) bool {
-		return !ncclpath.AffectsSpeed(name, value) || name == record.ImportedGPU
-	})
+	maps.DeleteFunc(settings, func(name, value string) bool { return !isSetting(name, value) })
 	return settings
 }
 
