@@ -81,7 +81,7 @@ func Read(r io.Reader, device string, gbps float64) (Reading, error) {
 	if got.IsThinned = log.repeats != nil; err == nil && got.IsThinned && !log.isOfJob { // tools repeat their lines for each device
 		return Reading{}, errTooLong
 	}
-	return got, err
+	return got, cmp.Or(err, log.checkDropped())
 }
 
 // judge takes the job of the whole text, if that has been parsed already.

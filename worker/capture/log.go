@@ -23,6 +23,8 @@ const (
 	MaxWholeLogBytes = 4 << 20
 	// maxRepeats is how many lines of a thinned text may differ only in their numbers.
 	maxRepeats = 1024
+	// maxSamples is how many more of them are kept apart, to tell whether a tool has printed them.
+	maxSamples = 16
 	// maxOrdinaryBytes is the size of a thinned text beyond which it keeps only the lines of the kernel and of NCCL.
 	maxOrdinaryBytes = MaxBytes / 2
 )
@@ -43,6 +45,7 @@ type Log struct {
 	callers map[string]bool // the threads that have called NCCL since the last other line
 	repeats map[string]int  // by the shape of a line; nil until the text is thinned
 	shape   []byte          // of the last line
+	samples bytes.Buffer    // of the lines that were too frequent
 }
 
 func (l *Log) Write(p []byte) (int, error) {
@@ -115,11 +118,23 @@ func (l *Log) isRare(line []byte) bool {
 		}
 		l.shape = append(append(l.shape, word...), ' ')
 	}
-	if l.repeats[string(l.shape)] == maxRepeats {
+	earlier := l.repeats[string(l.shape)]
+	if earlier == maxRepeats+maxSamples {
 		return false
 	}
 	l.repeats[string(l.shape)]++
-	return true
+	if earlier >= maxRepeats && !l.mayShowFault(string(line)) {
+		l.samples.Write(line)
+	}
+	return earlier < maxRepeats
+}
+
+// checkDropped returns an error if thinning has dropped the output of a tool, which repeats its lines for each device.
+func (l *Log) checkDropped() error {
+	if got, _ := (&Log{text: l.samples}).judge("", 0, nil); len(got.outputs) > 0 {
+		return fmt.Errorf("%w: a long log has the output of a tool too often; save that in a file of its own", textio.ErrTooLong)
+	}
+	return nil
 }
 
 func (l *Log) mayShowFault(line string) bool {
@@ -150,5 +165,5 @@ func (l *Log) Problems(job *imports.Job) ([]record.Finding, error) {
 	return sliceutil.Filter(logs.FollowLostPeers(got.Findings, got.Writers), func(f record.Finding) bool {
 		isKnown := slices.Contains(ofJob, f.ID) || f.ID == findingid.GPUDirect && !judge.ShowsPeerModule(f)
 		return !isKnown && (f.Verdict == record.Warn || f.Verdict == record.Fail)
-	}), nil
+	}), l.checkDropped()
 }

@@ -3,6 +3,7 @@ package capture
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"busbw/reports/hardware/findingid"
@@ -24,6 +25,22 @@ func TestALongLogKeepsItsFaultsInLittleMemory(t *testing.T) {
 		found, err := log.Problems(nil)
 		if hasFault := slices.ContainsFunc(found, func(f record.Finding) bool { return f.ID == id }); !hasFault || err != nil || kept > 1<<20 {
 			t.Errorf("%s: kept %d bytes, and found %+v, %v", id, kept, found, err)
+		}
+	}
+}
+
+// Tools repeat their lines for each device, so a thinned log would lack the later ones.
+func TestALongLogDoesNotPassWithoutItsLastPorts(t *testing.T) {
+	const port = "CA 'mlx5_0'\n\tCA type: MT4129\n\tPort 1:\n\t\tState: Active\n\t\tPhysical state: LinkUp\n\t\tRate: 400\n"
+	job := "gpu1:7:7 [0] NCCL INFO Using network IB\n" + strings.Repeat("step 1, loss 0.5\n", MaxWholeLogBytes/16)
+	for _, ports := range []int{maxRepeats, maxRepeats + 1} {
+		text := strings.Repeat(port, ports) + job
+		var log Log
+		log.Write([]byte(text))
+		_, ofReport := log.Problems(nil)
+		_, ofCheck := Read(strings.NewReader(text), "", 0)
+		if isWhole := ports == maxRepeats; (ofReport == nil) != isWhole || (ofCheck == nil) != isWhole {
+			t.Errorf("%d ports: errors %v and %v", ports, ofReport, ofCheck)
 		}
 	}
 }
