@@ -134,7 +134,7 @@ func (k *rank) recordGraphs(c *activeCase) error {
 		return nil
 	}
 	k.recorded = true
-	for range k.slots.count {
+	for range c.graphSets { // a rank may have fewer sets, but all must run equally often
 		if err := k.exec.Run(k.program, k.nextBuffers()); err != nil {
 			return err
 		}

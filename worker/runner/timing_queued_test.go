@@ -132,6 +132,25 @@ func TestGraphsAreBuiltBeforeTiming(t *testing.T) {
 	}
 }
 
+// A rank whose GPU is nearly full has only one set of buffers. It must still run as many collectives as its peers.
+func TestGraphsWithUnequalMemory(t *testing.T) {
+	if !onFakeGPUs(t, "FAKECUDA_DEVICES=2", "FAKECUDA_MEM=64") {
+		return
+	}
+	l := new(openLaunch).open(t, gpuRequest(t), 2)
+	l.req.Rotate, l.req.Mode, l.req.Warmup, l.req.Iterations = true, record.Barrier, 1, 1
+	l.prepare(t, schedule.AllReduce, "direct", 1024)
+	full := l.ranks()[1]
+	must(t, l.runners[0].onActiveRanks(func(k *rank) (err error) {
+		if k == full {
+			_, err = k.gpuCtx.Alloc(48 << 20)
+		}
+		return err
+	}))
+	l.prepare(t, schedule.AllReduce, "direct", 1<<20)
+	expectKnown(t, "sets of buffers", []int{l.ranks()[0].slots.count, full.slots.count}, []int{graphSets, 1})
+}
+
 // More iterations than may be queued at once all get a time.
 func TestLongQueue(t *testing.T) {
 	for _, path := range gpuPaths {
@@ -326,10 +345,10 @@ func TestGraphsAreRecordedOncePerCase(t *testing.T) {
 		ranks []int
 		batch launch.BatchBody
 		want  uint64
-	}{ // one run records the graph of the only buffer set
-		"pipelined":              {[]int{2, 3}, launch.BatchBody{Mode: record.Pipelined, Aggregate: 1}, 1 + 2},
-		"aggregated":             {[]int{2, 3}, launch.BatchBody{Mode: record.Blocking, Aggregate: 2}, 1 + 4},
-		"single":                 {[]int{2, 3}, launch.BatchBody{Mode: record.Blocking, Aggregate: 1}, 1 + 2},
+	}{ // 16 runs record the graphs
+		"pipelined":              {[]int{2, 3}, launch.BatchBody{Mode: record.Pipelined, Aggregate: 1}, 16 + 2},
+		"aggregated":             {[]int{2, 3}, launch.BatchBody{Mode: record.Blocking, Aggregate: 2}, 16 + 4},
+		"single":                 {[]int{2, 3}, launch.BatchBody{Mode: record.Blocking, Aggregate: 1}, 16 + 2},
 		"one rank has no graphs": {[]int{2}, launch.BatchBody{Mode: record.Pipelined, Aggregate: 1}, 2},
 	} {
 		b := groupsBody(r, c.ranks)
