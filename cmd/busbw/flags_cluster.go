@@ -122,9 +122,11 @@ func (c *clusterFlags) resolve(fl *pflag.FlagSet) error {
 	if c.config != "" {
 		return usageError{fmt.Errorf("--config %s has no join entry: add one, or use --join", c.config)}
 	}
-	for _, name := range []string{
-		"nodes", "nodelist", "exclude", "ranks", "wait", "wait-busy", "secret-file", "advertise", "iface", "bind", "data-ports",
-	} {
+	needCluster := []string{"nodes", "nodelist", "exclude", "ranks"}
+	if !c.onlyTask { // a job has the same command line for one node as for many
+		needCluster = append(needCluster, "wait", "wait-busy", "secret-file", "advertise", "iface", "bind", "data-ports")
+	}
+	for _, name := range needCluster {
 		if !fl.Changed(name) {
 			continue
 		}

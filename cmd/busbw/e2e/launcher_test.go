@@ -176,3 +176,14 @@ func TestRealTorchrun(t *testing.T) {
 		})
 	}
 }
+
+// The command line of a job, such as that of run.yaml, also works if the job has one node.
+func TestOnlyNodeTakesTheFlagsOfItsJob(t *testing.T) {
+	t.Parallel()
+	cmd, _, errs := clitest.Command(t, strings.Fields("run --sizes 1K -n 5 --op all_reduce --secret-file key --wait 10m --wait-busy 1m "+
+		"--iface lo --advertise 127.0.0.1 --bind :1 --data-ports 20000-20100")...)
+	cmd.Env = append(cmd.Env, "RANK=0", "WORLD_SIZE=1", "MASTER_ADDR=127.0.0.1", "BUSBW_NODE_NAME=gpu7")
+	if err := cmd.Run(); err != nil || !strings.Contains(errs.String(), ": gpu7 (") {
+		t.Errorf("%v\n%s", err, errs)
+	}
+}
