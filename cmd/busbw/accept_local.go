@@ -32,7 +32,7 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) error
 		return usageError{errors.New("--min and --min-both are limits for pairs of nodes: name the nodes with --ssh or --join, " +
 			"or omit these limits to test this machine alone")}
 	}
-	if f.profile.given() && !fl.Changed("local") {
+	if f.profile.given() && !f.cluster.namesShape(fl) {
 		onBus, _ := topo.GPUs(os.DirFS("/")) // an unreadable bus counts as having no GPUs
 		if ranks := cmp.Or(countOwnGPUs(ctx), node.CountVendor(onBus, record.NVIDIA), len(onBus)); ranks > 0 {
 			f.local = fmt.Sprintf("1x%d", ranks)
@@ -43,7 +43,7 @@ func (f *acceptFlags) takeThisNode(ctx context.Context, fl *pflag.FlagSet) error
 
 // wouldShareGPUs reports whether the workers of the default --local would use the same GPUs.
 func (f *acceptFlags) wouldShareGPUs(ctx context.Context, fl *pflag.FlagSet) bool {
-	return !fl.Changed("local") && f.Memory != record.MemoryHost && countOwnGPUs(ctx) > 0
+	return !f.cluster.namesShape(fl) && f.Memory != record.MemoryHost && countOwnGPUs(ctx) > 0
 }
 
 // countOwnGPUs counts the usable GPUs, or else those that should be: a node whose CUDA does not start is still a GPU node.
@@ -54,7 +54,7 @@ func countOwnGPUs(ctx context.Context) int {
 
 // isBare reports whether the user gave neither nodes nor limits.
 func (f *acceptFlags) isBare(fl *pflag.FlagSet) bool {
-	hasNodes := !f.cluster.isLocal() || fl.Changed("local")
+	hasNodes := !f.cluster.isLocal() || f.cluster.namesShape(fl)
 	return !hasNodes && !f.hasLimits(fl)
 }
 

@@ -21,10 +21,13 @@ const trialShape = "2x2"
 
 const localOnGPUs = "; with several GPUs, the default is one node with a rank for each GPU"
 
+// namesShape reports whether the user has given --local, which busbw sets itself for the only node of a launcher's job.
+func (c *clusterFlags) namesShape(fl *pflag.FlagSet) bool { return fl.Changed("local") && !c.onlyTask }
+
 // fitLocalToNCCL gives each GPU of this machine one rank, as NCCL requires, unless the user has chosen the ranks. It reports
 // whether it has set place.local.
 func (f *caseFlags) fitLocalToNCCL(ctx context.Context, fl *pflag.FlagSet, place *placeFlags) bool {
-	chosen := !place.cluster.isLocal() || fl.Changed("local") && !place.cluster.onlyTask || f.gpus*f.threads > 1
+	chosen := !place.cluster.isLocal() || place.cluster.namesShape(fl) || f.gpus*f.threads > 1
 	if chosen || !slices.Contains(f.engines, record.NCCLEngine) {
 		return false
 	}

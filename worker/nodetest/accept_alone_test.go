@@ -86,3 +86,15 @@ func TestOneGPUHasNoCollective(t *testing.T) {
 	u.enter("busbw accept --min 1", 2)
 	expectAll(t, u.enter("busbw run --op broadcast --sizes 8 -n 1 -w 0", 0), "2 workers with 2 ranks")
 }
+
+// The only node of a Slurm step or of torchrun is accepted like any single machine.
+func TestOnlyTaskAcceptsItsMachine(t *testing.T) {
+	t.Parallel()
+	u := newUser(t, smallMachine("laptop", 1, "FAKECUDA_GBPS=16"))
+	const task = "SLURM_STEP_ID=0 SLURM_PROCID=0 SLURM_STEP_NUM_TASKS=1 SLURM_STEP_NUM_NODES=1 SLURM_STEP_NODELIST=gpu7 "
+	expectAll(t, u.enter(task+"busbw accept --time 1us --watch 0 --output out", 0), "1 worker with 1 rank")
+	if status, _ := os.ReadFile(filepath.Join(u.dir, "out", "node_status.txt")); string(status) != "passed gpu7\n" {
+		t.Errorf("the status is %q", status)
+	}
+	u.enter(task+"busbw accept --min 1", 2)
+}
