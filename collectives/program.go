@@ -159,9 +159,6 @@ func (p *Program) Needs() (in, out, work int64) {
 // reading the overwritten memory.
 func (p *Program) StayCached(all bool) { p.cached = all }
 
-// Steps returns the number of instructions.
-func (p *Program) Steps() int { return len(p.code) }
-
 // linkNextChunks sets nextChunk in every instruction.
 func (p *Program) linkNextChunks() {
 	next := int32(0)

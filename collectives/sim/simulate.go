@@ -2,9 +2,7 @@ package sim
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"busbw/collectives/schedule"
@@ -12,12 +10,9 @@ import (
 
 // Simulate predicts the time of a schedule for S = bytes, in seconds. A rank receives messages in the order of its
 // steps. A Combine starts when its message has arrived, while the port already receives the next one. Empty chunks
-// cost nothing.
+// cost nothing. Only tests call it, so the fabric must be valid.
 func Simulate(op schedule.Op, s schedule.Schedule, bytes int64, f schedule.Fabric) (float64, error) {
 	shape := s.Shape()
-	if err := validateFabric(&f, shape.Ranks); err != nil {
-		return 0, fmt.Errorf("simulate %s: %w", op, err)
-	}
 	if f.Spine == nil {
 		f.Spine = f.Cross
 	}
@@ -41,11 +36,7 @@ func Simulate(op schedule.Op, s schedule.Schedule, bytes int64, f schedule.Fabri
 	if err := w.run(); err != nil {
 		return 0, fmt.Errorf("simulate %s: %w", op, err)
 	}
-	seconds := slices.MaxFunc(m.ports, func(a, b port) int { return cmp.Compare(a.clock, b.clock) }).clock
-	if !(seconds < math.MaxInt64/1e9) {
-		return 0, fmt.Errorf("simulate %s: the predicted time of %.3g s is out of range", op, seconds)
-	}
-	return seconds, nil
+	return slices.MaxFunc(m.ports, func(a, b port) int { return cmp.Compare(a.clock, b.clock) }).clock, nil
 }
 
 // arrival holds the times, in seconds, at which the first and last byte of a message arrive if the receiver is
@@ -86,38 +77,6 @@ type model struct {
 	f            schedule.Fabric
 	ports        []port
 	nics, leaves serverGroup
-}
-
-func validateFabric(f *schedule.Fabric, ranks int) error {
-	for _, x := range []struct {
-		what string
-		of   []int
-	}{{"nodes", f.Node}, {"NICs", f.NIC}, {"leaves", f.Leaf}} {
-		if x.of != nil && len(x.of) != ranks {
-			return fmt.Errorf("%s are given for %d ranks, expected %d", x.what, len(x.of), ranks)
-		}
-	}
-	paths := []schedule.Path{f.Intra}
-	if f.Node != nil {
-		paths = append(paths, f.Cross)
-	}
-	if f.Leaf != nil && f.Spine != nil {
-		paths = append(paths, f.Spine)
-	}
-	for _, p := range paths {
-		if len(p) == 0 {
-			return errors.New("a path has no latency and bandwidth")
-		}
-		for _, s := range p {
-			if !(s.Alpha >= 0) || !(s.GBps > 0) {
-				return fmt.Errorf("invalid path: latency %g s, bandwidth %g GB/s", s.Alpha, s.GBps)
-			}
-		}
-	}
-	if !(f.CombineGBps >= 0) || !(f.UplinkGBps >= 0) {
-		return fmt.Errorf("invalid rate: reduction %g GB/s, uplinks %g GB/s", f.CombineGBps, f.UplinkGBps)
-	}
-	return nil
 }
 
 // route is the cost of a message between two given ranks, in seconds.

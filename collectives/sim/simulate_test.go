@@ -3,7 +3,6 @@ package sim
 import (
 	"math"
 	"math/bits"
-	"strings"
 	"testing"
 
 	"busbw/collectives/schedule"
@@ -202,30 +201,10 @@ func TestPiecesHideCombines(t *testing.T) {
 	}
 }
 
-func TestSimulateRefuses(t *testing.T) {
-	s := scheduletest.MustNew(t, schedule.AllReduce, "ring", schedule.Params{Ranks: 4})
-	good := schedule.Uniform(1e-6, 10)
-	for _, c := range []struct {
-		f    schedule.Fabric
-		want string
-	}{
-		{schedule.Fabric{}, "a path has no latency and bandwidth"},
-		{schedule.Fabric{Intra: schedule.Uniform(-1e-9, 10)}, "latency -1e-09 s"},
-		{schedule.Fabric{Intra: schedule.Uniform(0, math.NaN())}, "NaN GB/s"},
-		{schedule.Fabric{Intra: schedule.Uniform(0, 0)}, "0 GB/s"},
-		{schedule.Fabric{Intra: good, Node: []int{0, 0, 1, 1}}, "a path has no latency and bandwidth"},
-		{schedule.Fabric{Intra: good, Cross: good, Node: []int{0}}, "nodes are given for 1 ranks, expected 4"},
-		{schedule.Fabric{Intra: good, NIC: []int{0}}, "NICs are given for 1 ranks"},
-		{schedule.Fabric{Intra: good, UplinkGBps: -1}, "uplinks -1 GB/s"},
-		{schedule.Fabric{Intra: schedule.Uniform(0, 1e-300)}, "out of range"},
-	} {
-		if _, err := Simulate(schedule.AllReduce, s, 1<<20, c.f); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%+v: error %v, want %q", c.f, err, c.want)
-		}
-	}
+func TestSimulateRefusesADeadlock(t *testing.T) {
 	broken := explicitSchedule{schedule.Shape{Ranks: 2, Blocks: 1, Pieces: 1, Channels: 1},
 		[][]schedule.Step{{{Kind: schedule.Recv, Peer: 1}}, nil}}
-	if _, err := Simulate(schedule.Broadcast, broken, 64, schedule.Fabric{Intra: good}); err == nil {
+	if _, err := Simulate(schedule.Broadcast, broken, 64, schedule.Fabric{Intra: schedule.Uniform(1e-6, 10)}); err == nil {
 		t.Error("a schedule that never ends was timed")
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,8 +29,8 @@ type walker[P any] struct {
 
 	n, chunks  int
 	ranks      []walkRank
-	events     eventQueue // ranks whose next send waits for its time
-	ready      []int32    // ring buffer of runnable ranks
+	events     []event // ranks whose next send waits for its time, the earliest first
+	ready      []int32 // ring buffer of runnable ranks
 	first      int
 	waiting    int          // number of entries in ready
 	firsts     []firstLinks // by rank; may be nil
@@ -40,6 +41,16 @@ type walker[P any] struct {
 	inFlight   int
 	unreceived pairTable // (rank, chunk) → sends not yet received; synchronous only
 	completed  int       // ranks that have finished
+}
+
+// event is the pending send of a rank, at a time in seconds.
+type event struct {
+	at   float64
+	rank int
+}
+
+func (a event) compare(b event) int {
+	return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.rank, b.rank))
 }
 
 type walkRank struct {
@@ -107,8 +118,8 @@ func (w *walker[P]) run() error {
 // next returns a runnable rank or, if there is none, the rank with the earliest pending send.
 func (w *walker[P]) next() int {
 	if w.waiting == 0 {
-		r := w.events.pop()
-		w.ranks[r].due = true
+		r := w.events[0].rank
+		w.events, w.ranks[r].due = w.events[1:], true
 		return r
 	}
 	r := int(w.ready[w.first])
@@ -157,7 +168,8 @@ func (w *walker[P]) runRank(r int) error {
 		if st.Kind == schedule.Send {
 			if w.sendTime != nil && !state.due {
 				if at, matters := w.sendTime(r, st); matters {
-					w.events.push(at, r)
+					i, _ := slices.BinarySearchFunc(w.events, event{at, r}, event.compare)
+					w.events = slices.Insert(w.events, i, event{at, r})
 					return nil
 				}
 			}

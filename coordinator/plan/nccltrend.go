@@ -35,7 +35,7 @@ func (f *ncclFit) headroomOf(l link) float64 {
 	var factors []float64
 	for _, run := range splitRuns(f.points) {
 		if (f.domainsOf(&run[0]) > 1) == (l == networkLink) {
-			factors = append(factors, measuredRun(run).headroom(saturatedBytes))
+			factors = append(factors, run.headroom(saturatedBytes))
 		}
 	}
 	if len(factors) == 0 {
