@@ -32,8 +32,9 @@ var (
 	assignedValue = lazyregexp.New(`^(?:` + closedValue + `|(.+))`)
 	// argument is like assignedValue, but a value without quotes is one word, and no option.
 	argument = lazyregexp.New(`^(?:` + closedValue + `|([^\s"'-]\S*|["'].+))`)
-	// innerAssignment matches an option within a value, such as "mode=1,password=…".
-	innerAssignment = lazyregexp.New(`([A-Za-z][\w-]*)=(?:'[^']*'|"[^"]*"|[^\s,;&'"]+)`)
+	// innerName and innerValue match an option within a value, such as "mode=1,password=…".
+	innerName  = lazyregexp.New(`([A-Za-z][\w-]*)=`)
+	innerValue = lazyregexp.New(`^(?:('[^']*'|"[^"]*")|([^\s,;&'"]+))`)
 	// userOption matches the password in the option of curl and its like.
 	userOption = lazyregexp.New(`((?:^|[\s"'=])(?:-u|--user|--proxy-user)[ =]?["']?[\w.@%-]*[A-Za-z][\w.@%-]*:)[^\s"']+`)
 	// urlUser matches the user and password of a URL. Proxies are also given without a scheme.
@@ -58,13 +59,7 @@ func RedactHomes(text string) string { return homeDirectory.ReplaceAllString(tex
 // redactWithin removes the credentials within a value whose name is no secret.
 func redactWithin(value string) string {
 	if strings.Contains(value, "=") {
-		value = innerAssignment.ReplaceAllStringFunc(value, func(option string) string {
-			name, inner, _ := strings.Cut(option, "=")
-			if IsSecret(name) && !verbsKey.MatchString(name) {
-				return name + "=" + Redacted
-			}
-			return name + "=" + redactWithin(inner)
-		})
+		value = redactAfter(value, innerName, func(_, _ string, rest []byte) int { return valueLength(innerValue, rest) })
 	}
 	return redactURLs(redactUsers(value))
 }

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -15,5 +16,22 @@ func TestSecretsWithinValues(t *testing.T) {
 				t.Errorf("%q becomes %q", value, got)
 			}
 		}
+	}
+}
+
+// A log is outside text, and its values are redacted before they are cut.
+func TestManyOptionsWithinAValue(t *testing.T) {
+	allocations := func(options int) float64 {
+		value := strings.Repeat("a=", options) + "password=hunter2"
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		if strings.Contains(RedactValue("NCCL_OPTS", value), "hunter2") {
+			t.Error("the password is left")
+		}
+		runtime.ReadMemStats(&after)
+		return float64(after.TotalAlloc - before.TotalAlloc)
+	}
+	if few, many := allocations(500), allocations(5000); many > 30*few {
+		t.Errorf("ten times the options take %.0f times the memory", many/few)
 	}
 }
