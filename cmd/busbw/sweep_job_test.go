@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -93,6 +94,10 @@ func sweepJob(t *testing.T, planted slowdowns, args string) (*measure.Manifest, 
 		return nil
 	}))
 	must(t, os.RemoveAll("logs"))
+	return readSweep(t)
+}
+
+func readSweep(t *testing.T) (*measure.Manifest, *compare.Tuning) {
 	set, err := inputs.Read([]string{"sweep"}, inputs.Options{})
 	must(t, err)
 	s, tuning, err := judgeStoredSweep(&set.Stored[0])
@@ -186,5 +191,19 @@ func TestAdviceIsConfirmedOnlyForALikeJob(t *testing.T) {
 				t.Errorf("next: %s; expected %s", end.Next, c.remedy)
 			}
 		})
+	}
+}
+
+// Release 0.14 stored no job, because it ignored the job's settings.
+func TestASweepWithoutItsJobConfirmsNothing(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeJobLogs(t, likeTheNodes)
+	m, _ := sweepJob(t, slowdowns{"NCCL_CROSS_NIC=1": 0.5}, "--env NCCL_CROSS_NIC=1 --aa 0")
+	m.Job = nil
+	text, err := json.Marshal(m)
+	must(t, err)
+	clitest.WriteFile(t, "sweep/sweep.json", string(text))
+	if _, tuning := readSweep(t); tuning.Advice.Outcome != compare.Unmatched {
+		t.Errorf("the advice is %s", tuning.Advice.Outcome)
 	}
 }

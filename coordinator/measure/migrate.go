@@ -14,6 +14,9 @@ import (
 
 // migrate restates a valid manifest of an earlier release in today's terms.
 func (m *Manifest) migrate() {
+	if len(m.Workload) > 0 && m.Job == nil { // up to 0.14, a sweep ignored the settings of its job, so they are unknown
+		m.Job = &Job{}
+	}
 	if m.Revision >= record.Revision {
 		return
 	}

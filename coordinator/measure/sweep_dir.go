@@ -37,7 +37,7 @@ type Manifest struct {
 	Confirms   bool                `json:"confirms,omitempty"` // it ends by measuring its advice; earlier releases did not
 	Flags      map[string][]string `json:"flags"`
 	Workload   []jobs.Test         `json:"workload,omitempty"` // the logs need not outlive the start of the sweep
-	Job        *Job                `json:"job,omitempty"`      // of Workload; earlier releases have none
+	Job        *Job                `json:"job,omitempty"`      // of Workload
 	Hosts      []string            `json:"hosts"`
 	Version    string              `json:"version"`
 	Began      time.Time           `json:"began"`
