@@ -87,6 +87,11 @@ func (c *clusterFlags) runTask(cmd *cobra.Command, task launcher.Task, run func(
 	if task.Rank == 0 {
 		return c.runFirstTask(cmd, worker, run)
 	}
+	if os.Getenv("NCCL_DEBUG_FILE") != "" { // the command passes these variables on, unless it drops them for --workload
+		if err := unsetJobLogging(); err != nil {
+			return err
+		}
+	}
 	return c.serveTask(cmd.Context(), worker)
 }
 

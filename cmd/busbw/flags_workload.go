@@ -112,11 +112,15 @@ func (f *sweepFlags) jobNotes() []string {
 
 // dropJobLogging removes the variables with which the job was logged, if they are still exported. The ranks would log each call,
 // and the results would record variables that the job will not keep.
-func (f *caseFlags) dropJobLogging(errs io.Writer) (err error) {
+func (f *caseFlags) dropJobLogging(errs io.Writer) error {
 	if f.workload == nil || os.Getenv("NCCL_DEBUG_FILE") == "" {
 		return nil
 	}
 	terminal.Notice(errs, "busbw: note: --workload ignores NCCL_DEBUG_FILE, NCCL_DEBUG and NCCL_DEBUG_SUBSYS, to keep the logs unchanged")
+	return unsetJobLogging()
+}
+
+func unsetJobLogging() (err error) {
 	for _, variable := range strings.Fields(workload.Variables) {
 		name, _, _ := strings.Cut(variable, "=")
 		err = errors.Join(err, os.Unsetenv(name))

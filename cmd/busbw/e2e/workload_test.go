@@ -110,6 +110,25 @@ func TestWorkloadOnNCCL(t *testing.T) {
 	}
 }
 
+// srun exports the variables of the job's log to every task, and so to its worker.
+func TestTasksDoNotLogAWorkload(t *testing.T) {
+	t.Parallel()
+	if !onNCCL(t) {
+		return
+	}
+	dir, _ := jobDirectory(t, loggedCalls(2, 2, "AllReduce", 1024, 7, 9))
+	logs := filepath.Join(dir, "logs")
+	exported := " HOME=" + privateHome(t) + " NCCL_DEBUG=INFO NCCL_DEBUG_SUBSYS=INIT,ENV,COLL NCCL_DEBUG_FILE=" + logs + "/nccl.%h.%p.log"
+	args := []string{"run", "--workload", logs, "--ranks=1", "-n2"}
+	// Nodes with one address divide the GPUs among them. They meet at the port of their job.
+	first, other := startTask(t, 0, "0", slurmTask(0)+exported, args...), startTask(t, 0, "0", slurmTask(2)+exported, args...)
+	expectExit(t, first, exitOK)
+	expectExit(t, other, exitOK)
+	if config := clitest.Results(t, first.Dir)[0].Config; config["NCCL_DEBUG_FILE"]+config["NCCL_DEBUG_SUBSYS"] != "" {
+		t.Errorf("the ranks ran with %v", config)
+	}
+}
+
 // The job's variables reach NCCL, unless the user has their own, or a resumed run began without them.
 func TestRunOfAWorkloadHasItsVariables(t *testing.T) {
 	if testing.Short() {
