@@ -220,7 +220,7 @@ ci-nocgo: ## without cgo, the program compiles and its stubs refuse
 	CGO_ENABLED=0 go test -vet=off -run TestStubsRefuse ./worker/node
 
 # The releases are built from the git history.
-RELEASES := 89571d8 4f6211a 133c6168 9bd7c39f 70a2eeae 4ae88aaf 35fba721 5659901d a5fd8815 6c8af531 6af551ee bede2c93 669074dd
+RELEASES := 89571d8 4f6211a 133c6168 9bd7c39f 70a2eeae 4ae88aaf 35fba721 5659901d a5fd8815 6c8af531 6af551ee bede2c93 669074dd 6a148078
 .PHONY: test-releases
 test-releases: $(RELEASES:%=.cache/releases/busbw-%) ## workers and coordinators of earlier releases with this one
 	BUSBW_RELEASES=$(CURDIR)/.cache/releases go test -count=1 -vet=off -run TestEarlierReleases $(E2E)

@@ -34,7 +34,7 @@ func TestSecondMigrationOfRecordsChangesNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, r := range results {
-			if r.Revision != record.Revision || !migrate.Predates(&r, 14) {
+			if r.Revision != record.Revision || !migrate.Predates(&r, 15) {
 				t.Fatalf("%s: revision %d, written by %s", path, r.Revision, r.Source)
 			}
 			line, err := store.Encode(r)

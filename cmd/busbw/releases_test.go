@@ -61,10 +61,11 @@ func TestFilesOfReleases(t *testing.T) {
 	maps.Copy(fifth, fourth)
 	sixth := checks{"recording": checkStoredRecording} // TestRecordings has one of a GPU node
 	maps.Copy(sixth, fifth)
-	const oldest, newest = "89571d8", "669074dd"
+	const oldest, newest = "89571d8", "6a148078"
 	releases := map[string]checks{
 		oldest: first, "4f6211a": second, "133c6168": third, "9bd7c39f": fourth, "70a2eeae": fifth, "4ae88aaf": fifth,
-		"35fba721": fifth, "5659901d": fifth, "a5fd8815": fifth, "6c8af531": fifth, "6af551ee": fifth, "bede2c93": sixth, newest: sixth,
+		"35fba721": fifth, "5659901d": fifth, "a5fd8815": fifth, "6c8af531": fifth, "6af551ee": fifth, "bede2c93": sixth,
+		"669074dd": sixth, newest: sixth,
 	}
 	for release, checks := range releases {
 		for name, check := range checks {
@@ -164,7 +165,7 @@ func checkStoredResults(t *testing.T, f releaseFiles) {
 }
 
 // isResumable reports whether the release measured as this one does.
-func (f releaseFiles) isResumable() bool { return f.release == "669074dd" }
+func (f releaseFiles) isResumable() bool { return f.release == "669074dd" || f.release == "6a148078" }
 
 // checkRefused fails unless a command that resumes name is refused with the name of its release, no file changes, and no reader
 // proposes such a command.
@@ -351,7 +352,7 @@ func checkStoredHistory(t *testing.T, f releaseFiles) {
 	const name = "watch.jsonl.zst"
 	rounds := map[string]int{
 		"4f6211a": 7, "133c6168": 9, "9bd7c39f": 6, "70a2eeae": 8, "4ae88aaf": 6, "35fba721": 5, "5659901d": 6, "a5fd8815": 6, "6c8af531": 6,
-		"6af551ee": 7, "bede2c93": 6, "669074dd": 7,
+		"6af551ee": 7, "bede2c93": 6, "669074dd": 7, "6a148078": 2,
 	}[f.release]
 	count := 2 * rounds
 	stored := f.results(t, name, count)
@@ -395,9 +396,13 @@ func checkStoredWorkerSettings(t *testing.T, f releaseFiles) {
 		t.Fatal(err)
 	}
 	const key = "/etc/busbw/key"
+	address := "10.0.0.7"
+	if f.release == "6a148078" {
+		address = "192.0.2.7"
+	}
 	for name, want := range map[string]config{
 		"worker.yaml": {SecretFile: key},
-		"all.yaml":    {SecretFile: key, Join: "gpu-01,gpu-02", Iface: "ib0", Advertise: "10.0.0.7", DataPorts: "7950-7999"},
+		"all.yaml":    {SecretFile: key, Join: "gpu-01,gpu-02", Iface: "ib0", Advertise: address, DataPorts: "7950-7999"},
 	} {
 		if got, err := readConfig(f.path(name), false); err != nil || got != want {
 			t.Errorf("%s: %+v, %v; want %+v", name, got, err, want)
@@ -428,7 +433,7 @@ func checkStoredSelftest(t *testing.T, f releaseFiles) {
 	}
 	counts := map[string]int{
 		"9bd7c39f": 16, "70a2eeae": 20, "4ae88aaf": 20, "35fba721": 20, "5659901d": 20, "a5fd8815": 20, "6c8af531": 20, "6af551ee": 20,
-		"bede2c93": 20, "669074dd": 20,
+		"bede2c93": 20, "669074dd": 20, "6a148078": 20,
 	}
 	f.results(t, "results.jsonl", counts[f.release])
 	f.run(t, exitOK, "report results.jsonl")
@@ -452,7 +457,11 @@ func checkStoredRecording(t *testing.T, f releaseFiles) {
 		t.Fatalf("tar: %v\n%s", err, out)
 	}
 	var live, replayed struct{ Findings []record.Finding }
-	replay := f.run(t, exitOK, "check --root nodes/0-vm --format json")
+	nodes, err := os.ReadDir(f.path("nodes"))
+	if err != nil || len(nodes) != 1 {
+		t.Fatalf("%d nodes, expected 1: %v", len(nodes), err)
+	}
+	replay := f.run(t, exitOK, "check --format json --root nodes/"+nodes[0].Name())
 	if err := errors.Join(json.Unmarshal(f.read(t, "checks.json"), &live), json.Unmarshal([]byte(replay), &replayed)); err != nil {
 		t.Fatal(err)
 	}

@@ -166,7 +166,10 @@ var invalidLines = []string{
 
 func TestFileOfRelease(t *testing.T) {
 	plugin := buildAsker(t)
-	releases := []string{"133c6168", "9bd7c39f", "70a2eeae", "4ae88aaf", "35fba721", "5659901d", "a5fd8815", "6c8af531", "6af551ee", "bede2c93", "669074dd"}
+	releases := []string{
+		"133c6168", "9bd7c39f", "70a2eeae", "4ae88aaf", "35fba721", "5659901d", "a5fd8815", "6c8af531", "6af551ee", "bede2c93",
+		"669074dd", "6a148078",
+	}
 	for _, release := range releases {
 		answers, warnings := plugin.ask(t, 4, "../../../cmd/busbw/testdata/releases/"+release+"/nccl_tuner.conf",
 			collective{op: allReduce, bytes: 8 << 10}, collective{op: allReduce, bytes: 4 << 20}, collective{op: allReduce, bytes: 1 << 30})
