@@ -66,11 +66,9 @@ func (f *caseFlags) shapeOfNativeTrial(fl *pflag.FlagSet, place placeFlags, list
 	return place.local
 }
 
-// fitTrialToGPUs chooses the ranks of the native engine. A resumed run keeps those with which it began.
+// fitTrialToGPUs chooses the ranks of the native engine.
 func (f *runFlags) fitTrialToGPUs(fl *pflag.FlagSet, list node.GPUList) {
-	first := f.firstResumed()
-	beganAsTrial := first != nil && first.Nodes == 2 && first.Ranks*first.Groups == 4
-	if !fl.Changed("local") && !f.Request.OnNCCL() && !beganAsTrial {
+	if !fl.Changed("local") && !f.Request.OnNCCL() {
 		f.local = f.shapeOfNativeTrial(fl, f.placeFlags, list, f.Request)
 	}
 }

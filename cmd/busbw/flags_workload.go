@@ -16,7 +16,6 @@ import (
 	"busbw/reports/inputs"
 	"busbw/reports/record"
 	"busbw/reports/record/workload"
-	"busbw/reports/store"
 	"busbw/reports/terminal"
 )
 
@@ -74,20 +73,6 @@ func (f *caseFlags) addJobVariables(r *bench.Request) {
 		}
 	}
 	r.Notes = append(r.Notes, settings.JobNotes(f.job, r.NCCL)...)
-}
-
-// keepResumedVariables forgets those variables of the job that a resumed run began without.
-func (f *runFlags) keepResumedVariables() {
-	if f.job == nil || f.Resume == "" {
-		return
-	}
-	stored, _, _ := store.ReadFile(f.Resume) // the run reports the error
-	stored = record.WithoutIncidents(stored)
-	for name, value := range settings.OfJob(f.job) {
-		if _, isUsers := os.LookupEnv(name); len(stored) > 0 && stored[0].Config[name] != value && !isUsers {
-			delete(f.job.Variables, name)
-		}
-	}
 }
 
 // chooseVariants gives a matrix the variants for the job, unless it varies something already. It reports whether it did.

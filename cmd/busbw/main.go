@@ -22,7 +22,7 @@ import (
 )
 
 // release is the number of this release. The Makefile reads it from here, and a test compares the chart's appVersion.
-const release = "0.14"
+const release = "0.15"
 
 // version is the release and its commit, "0.8+5659901d". The linker sets it (-X main.version=…).
 var version = release

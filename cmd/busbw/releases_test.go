@@ -164,9 +164,6 @@ func checkStoredResults(t *testing.T, f releaseFiles) {
 	}
 }
 
-// isResumable reports whether the release measured as this one does.
-func (f releaseFiles) isResumable() bool { return f.release == "669074dd" || f.release == "6a148078" }
-
 // checkRefused fails unless a command that resumes name is refused with the name of its release, no file changes, and no reader
 // proposes such a command.
 func (f releaseFiles) checkRefused(t *testing.T, args, name string) {
@@ -206,53 +203,19 @@ func (f releaseFiles) contents(t *testing.T) map[string]string {
 	return texts
 }
 
+// All earlier releases measured differently from this one.
 func checkStoredInterruptedRun(t *testing.T, f releaseFiles) {
 	const name = "interrupted.jsonl.zst"
-	stored := f.results(t, name, 1)[0]
+	f.results(t, name, 1)
 	const flags = "--local 1x2 --op all_reduce --scope intra --sizes 8,8M,16M -n 30 -w 2 --memory host"
-	if !f.isResumable() {
-		f.checkRefused(t, "run "+flags+" --resume "+name, name)
-		f.checkRefused(t, "run --profile auto --resume "+name, name)
-		return
-	}
-	f.run(t, exitOK, "run "+flags+" --resume "+name)
-	results := f.results(t, name, 3)
-	if !reflect.DeepEqual(results[0], stored) {
-		t.Errorf("the stored result changed to %+v", results[0])
-	}
-	for i, size := range []int64{8, 8 << 20, 16 << 20} {
-		r := results[i]
-		if r.Bytes != size || r.Run != stored.Run || len(r.Seconds) != 30 {
-			t.Errorf("result %d: %d B, run %s, %d iterations", i, r.Bytes, r.Run, len(r.Seconds))
-		}
-		if !maps.Equal(r.Config, stored.Config) { // reports would show two tables
-			t.Errorf("result %d has the settings %v, want %v", i, r.Config, stored.Config)
-		}
-	}
+	f.checkRefused(t, "run "+flags+" --resume "+name, name)
+	f.checkRefused(t, "run --profile auto --resume "+name, name)
 }
 
 func checkStoredSweep(t *testing.T, f releaseFiles) {
-	const name = "sweep/02-ALGO=Tree.jsonl.zst"
-	stored := f.results(t, name, 1)[0]
-	if !f.isResumable() {
-		clitest.WriteFile(t, f.path("sweep/.busbw-lock"), "") // as a killed sweep leaves it
-		f.checkRefused(t, "sweep --resume sweep", "sweep")
-		return
-	}
-	var tuning compare.Tuning
-	if err := json.Unmarshal([]byte(f.run(t, exitOK, "sweep --resume sweep --format json")), &tuning); err != nil {
-		t.Fatal(err)
-	}
-	launches := map[string]int{}
-	for _, s := range tuning.Settings {
-		launches[s.Name] = s.Launches
-	}
-	if want := map[string]int{"base": 2, "NCCL_ALGO=Ring": 2, "NCCL_ALGO=Tree": 2}; !maps.Equal(launches, want) {
-		t.Errorf("launches %v, want %v", launches, want)
-	}
-	if got := f.results(t, name, 2)[0]; !reflect.DeepEqual(got, stored) {
-		t.Errorf("the stored launch changed to %+v", got)
-	}
+	f.results(t, "sweep/02-ALGO=Tree.jsonl.zst", 1)
+	clitest.WriteFile(t, f.path("sweep/.busbw-lock"), "") // as a killed sweep leaves it
+	f.checkRefused(t, "sweep --resume sweep", "sweep")
 }
 
 func checkStoredAcceptance(t *testing.T, f releaseFiles) {

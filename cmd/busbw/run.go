@@ -132,7 +132,6 @@ func (f *runFlags) resolve(fl *pflag.FlagSet, errs io.Writer) (err error) {
 	if err := cmp.Or(f.readWorkload(errs), f.dropJobLogging(errs)); err != nil {
 		return err
 	}
-	f.keepResumedVariables()
 	if f.Request, err = f.request(fl); err != nil {
 		return usageError{err}
 	}

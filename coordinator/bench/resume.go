@@ -11,7 +11,6 @@ import (
 	"busbw/coordinator/settings"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
-	"busbw/reports/record/migrate"
 	"busbw/reports/record/ncclpath"
 )
 
@@ -105,8 +104,7 @@ func comparedNames(stored, now *record.Result) []string {
 	return slices.DeleteFunc(names, func(name string) bool {
 		isForLogging := slices.Contains(settings.Reserved, name)
 		lacksBuffSize := name == ncclenv.BuffSizeName && !stored.OnNCCL() && stored.Config[name] == ""
-		isUnknown := !migrate.WouldShow(stored, name) || lacksBuffSize
-		return isForLogging || ncclpath.IsOfLaunch(name, stored.Config[name]) || isUnknown
+		return isForLogging || ncclpath.IsOfLaunch(name, stored.Config[name]) || lacksBuffSize
 	})
 }
 

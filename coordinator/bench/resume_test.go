@@ -69,7 +69,6 @@ func TestResumesUnderTheSameSettings(t *testing.T) {
 		"only logged":        {earlier(nccl(nil), env{"NCCL_ALGO": "Tree"}), nccl(nil, tree), ""},
 		"native, other":      {native(env{"NCCL_IB_TC": "106"}), native(env{"NCCL_IB_TC": "0"}), `NCCL_IB_TC="106", and now it is "0"`},
 		"native, a topology": {native(nil), native(nil, topology), `NCCL_TOPO_FILE=""`},
-		"it was not stored":  {earlier(native(nil), nil), native(nil, topology), ""},
 	} {
 		err := checkSameSettings(c.stored, c.now, nil)
 		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {

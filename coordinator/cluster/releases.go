@@ -5,7 +5,7 @@ import "fmt"
 // Protocol is the version of everything that the nodes of a launch must agree on: the schedules and the runner's
 // commands. Releases with the same Protocol are compatible. TestProtocol fails when a change of schedules requires
 // a new number.
-const Protocol = 14
+const Protocol = 15
 
 // A Release is the busbw version of a member.
 type Release struct {

@@ -23,7 +23,7 @@ func TestProtocol(t *testing.T) {
 		}
 		sum.Write(text)
 	}
-	const of, want = 14, "0ef7fcf9529f5f97"
+	const of, want = 15, "0ef7fcf9529f5f97"
 	if got := fmt.Sprintf("%.8x", sum.Sum(nil)); got != want || Protocol != of {
 		t.Errorf("schedules %s under protocol %d; those of protocol %d are %s: raise Protocol where schedules of a release have changed, then write both here", got, Protocol, of, want)
 	}

@@ -62,6 +62,6 @@ func (t *variantFile) dropLostWorkers() {
 
 // blamesSettingForLostWorker reports whether a record of a sweep holds such an error.
 func blamesSettingForLostWorker(r record.Result) bool {
-	isOld := r.Error != "" && migrate.CheckMethodOf(&r) != nil
+	isOld := r.Error != "" && migrate.Predates(&r, 13)
 	return isOld && slices.ContainsFunc(lostWorkerTexts[:], func(text string) bool { return strings.Contains(r.Error, text) })
 }

@@ -130,7 +130,7 @@ func TestVerdictsOfAWatch(t *testing.T) {
 
 func TestVerdictsOfARun(t *testing.T) {
 	good, failed := intraRun("a", 400, 0), intraRun("a", 400, 0)
-	failed.Error, failed.Seconds, failed.Source = "refused", nil, "busbw 0.14"
+	failed.Error, failed.Seconds, failed.Source = "refused", nil, "busbw 0.15"
 	loss := record.NewIncident(record.PacketLoss, time.Now(), "retransmissions", "a")
 	loss.Verb = record.RunVerb
 	gone := &drift.Report{Rounds: 1000, Gone: []drift.Absence{{Node: "a"}}}

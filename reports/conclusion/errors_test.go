@@ -41,10 +41,10 @@ func TestResumeIsNotProposedWhereItIsRefused(t *testing.T) {
 		results []record.Result
 		want    string
 	}{
-		"interrupted in 0.12":       {[]record.Result{result("0.12", 2, "")}, NextRepeat},
-		"failed in 0.12":            {[]record.Result{result("0.12", 1, "connection reset")}, NextRepeat},
-		"interrupted in 0.13":       {[]record.Result{result("0.13", 2, "")}, NextResume},
-		"beside a complete old run": {[]record.Result{result("0.12", 1, ""), result("0.13", 2, "")}, NextResume},
+		"interrupted in 0.14":       {[]record.Result{result("0.14", 2, "")}, NextRepeat},
+		"failed in 0.14":            {[]record.Result{result("0.14", 1, "connection reset")}, NextRepeat},
+		"interrupted in 0.15":       {[]record.Result{result("0.15", 2, "")}, NextResume},
+		"beside a complete old run": {[]record.Result{result("0.14", 1, ""), result("0.15", 2, "")}, NextResume},
 	} {
 		if _, got := StepAfterEarlyEnd(c.results); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)

@@ -99,7 +99,7 @@ func TestVerdictOfResults(t *testing.T) {
 		var results []record.Result
 		for i, kind := range strings.Fields(list) {
 			results = append(results, allReduceAt(record.IntraScope, 1<<(20+i), 100))
-			results[i].Source = "busbw 0.13"
+			results[i].Source = "busbw 0.15"
 			kinds[kind](&results[i])
 		}
 		c := FromResults(results)

@@ -93,7 +93,7 @@ func TestGPUsGetOneRankEach(t *testing.T) {
 			t.Errorf("%+v: %d nodes, %d ranks, gaps %v", c, r.Nodes, r.TotalRanks(), r.Gaps)
 		}
 	}
-	users[2].enter(oneCase+"--resume 0.jsonl && "+oneCase+"--local 2x2 --resume 1.jsonl", 0)
+	users[2].enter(oneCase+"--resume 0.jsonl", 0)
 }
 
 func TestGPUsOfOtherJobs(t *testing.T) {

@@ -25,7 +25,7 @@ func TestEarlierReleases(t *testing.T) {
 	if len(programs) == 0 {
 		t.Fatalf("%s has no build of a release", dir)
 	}
-	today := release{"0.14", clitest.Binary()}
+	today := release{"0.15", clitest.Binary()}
 	for _, program := range programs {
 		old := release{strings.TrimPrefix(filepath.Base(program), "busbw-"), program}
 		for _, mix := range [][3]release{{today, old, old}, {today, today, old}, {old, today, today}, {old, old, today}} {

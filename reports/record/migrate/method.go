@@ -11,7 +11,7 @@ import (
 
 // methodSince is the minor number of the release that introduced today's schedules and timing. --resume continues nothing older,
 // because one table would then mix two methods. Raise it only when a release measures differently.
-const methodSince = 13
+const methodSince = 15
 
 // CheckMethod returns an error if a version of busbw, such as "0.8+5659901d", measured differently from this one.
 func CheckMethod(version string) error {
