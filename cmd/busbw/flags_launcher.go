@@ -129,7 +129,7 @@ func (c *clusterFlags) runOnlyTask(cmd *cobra.Command, task launcher.Task, run f
 	if err != nil {
 		return err
 	}
-	c.host, c.onlyTask = task.Node, true
+	c.host, c.task, c.onlyTask = task.Node, task, true
 	if task.Launcher == launcher.Slurm {
 		c.host = task.FirstHost
 	}

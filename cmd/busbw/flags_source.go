@@ -21,7 +21,7 @@ func (c *clusterFlags) source() workerSource {
 	switch {
 	case c.ssh.hosts.given:
 		return fromSSH
-	case c.task.Launcher != launcher.None:
+	case c.task.Launcher != launcher.None && !c.onlyTask:
 		return fromLauncher
 	case len(c.join) > 0:
 		return fromJoin

@@ -68,7 +68,7 @@ func withSetting(setting, command string) string {
 
 // targetFlags returns the flags for the measured nodes, including local workers.
 func (f *placeFlags) targetFlags() string {
-	if !f.cluster.isLocal() || f.local == "" {
+	if !f.cluster.isLocal() || f.local == "" || f.cluster.onlyTask {
 		return f.cluster.targetFlags()
 	}
 	return "--local " + textfmt.ShellQuote(f.local)

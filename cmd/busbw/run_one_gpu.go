@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/profile"
 	"busbw/coordinator/verdict"
 	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 	"busbw/reports/terminal"
 )
@@ -24,10 +25,10 @@ const copyTime = 50 * time.Millisecond
 // namesCollective reports whether the flags ask for collectives, for their ranks, or for what only their results can give.
 func (f *caseFlags) namesCollective(fl *pflag.FlagSet, place *placeFlags) bool {
 	isGiven := func(name string) bool { return f.isChosen(fl, name) }
-	namesRanks := !place.cluster.isLocal() || f.gpus*f.threads > 1 || f.splitRule != record.SplitRule{}
+	namesRanks := !place.cluster.isLocal() || place.cluster.namesShape(fl) || f.gpus*f.threads > 1 || f.splitRule != record.SplitRule{}
 	return namesRanks || slices.ContainsFunc([]string{
 		"op", "algo", "engine", "memory", "format",
-		"local", "scope", "profile", "network", "min", "soak", "resume", "trace", "output_file",
+		"scope", "profile", "network", "min", "soak", "resume", "trace", "output_file",
 	}, isGiven)
 }
 
@@ -53,6 +54,7 @@ func (f *runFlags) showCopies(ctx context.Context, out, errs io.Writer) error {
 	}
 	fmt.Fprint(out, terminal.For(out).Columns(rows, 1))
 	c := verdict.OfCopies(results)
+	c.FillIn(func(step conclusion.Step) string { return f.cluster.withLauncher(step.Text) })
 	if err := c.Write(out); err != nil {
 		return err
 	}

@@ -34,11 +34,10 @@ func (f *runFlags) freedom(fl *pflag.FlagSet) *measure.Freedom {
 	given := func(names ...string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return f.isChosen(fl, name) })
 	}
-	namesShape := given("local") && !f.cluster.onlyTask
 	free := &measure.Freedom{
 		Profile: f.loadedProfile, OneMachine: f.cluster.isLocal(),
 		Ops: !given("op"), Scopes: !given("scope"), Sizes: !given("sizes", "maxbytes", "stepbytes") && f.factor > 1,
-		Ranks: !namesShape && f.ranks == 0 && f.gpus*f.threads == 1, Memory: !given("memory") && !f.Request.NamesGPUs,
+		Ranks: !f.cluster.namesShape(fl) && f.ranks == 0 && f.gpus*f.threads == 1, Memory: !given("memory") && !f.Request.NamesGPUs,
 	}
 	if given("minbytes", "stepfactor") {
 		free.SizeFactor = int64(f.factor)

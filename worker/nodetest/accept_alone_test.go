@@ -97,4 +97,7 @@ func TestOnlyTaskAcceptsItsMachine(t *testing.T) {
 		t.Errorf("the status is %q", status)
 	}
 	u.enter(task+"busbw accept --min 1", 2)
+	u.enter(task+"busbw sweep --env NCCL_PROTO=LL,Simple", 1)
+	out := oneLine(u.enter(task+"busbw run -e 64K", 0)) // the user types the next command on a login node
+	expectAll(t, out, "16.00 GB/s", "srun --nodelist=gpu7", "--propagate=NONE busbw accept")
 }
