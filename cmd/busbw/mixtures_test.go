@@ -239,7 +239,8 @@ func TestNoNameOrArchiveHidesANode(t *testing.T) {
 		}{
 			{"rack.tar", tarOf(t, name, fault), exitFail}, {"rack.tgz", gzipped(tarOf(t, "a/b", fault)), exitFail},
 			{"rack.zip", zipOf(t, name+".gz", gzipped(fault)), exitFail}, {"all.zip", zipOf(t, "rack.tar", tarOf(t, name, fault)), exitFail},
-			{"rack.tar.xz", "\xfd7zXZ\x00 and so on", exitFail}, {name, "", exitFail}, {"rigel.md", fault, exitFound},
+			{"rack.tar.xz", "\xfd7zXZ\x00 and so on", exitFail}, {name, "", exitFail}, {name, "bash: line 1: ibstat: command not found\n", exitFail},
+			{"rigel.md", fault, exitFound},
 			{"unpacked.tar.gz", gzipped(tarOf(t, "castor"+kind.suffix, kind.healthy("castor"))), exitOK},
 			{"source.zip", zipOf(t, "LICENSE.txt", "All rights reserved.\n"), exitOK}, {"job.err", "", exitOK},
 		} {
@@ -252,6 +253,23 @@ func TestNoNameOrArchiveHidesANode(t *testing.T) {
 			out, errs, status := runHere(t, "report --profile hgx-h100-ndr "+m.dir)
 			if status != c.want || status == exitFail && !strings.Contains(out+errs, c.name) {
 				t.Errorf("%s beside %s: status %d, want %d\n%s%s", c.name, kind.suffix, status, c.want, closingLines(out), errs)
+			}
+		}
+	}
+}
+
+// Most ranks of a job print nothing, but each node must answer a tool.
+func TestManyNodesWithoutToolOutput(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{"", "ibpanic: [4711] main: stat of IB device failed\n", "Connection to the node closed.\n"} {
+		for _, name := range []string{"gpu%d.txt", "gpu%d/ibstat.txt"} {
+			m := &mixture{t: t, dir: t.TempDir()}
+			m.write(fmt.Sprintf(name, 1), portOutput("Active", "LinkUp"))
+			for node := 2; node < 6; node++ {
+				m.write(fmt.Sprintf(name, node), text)
+			}
+			if out, errs, status := runHere(t, "report "+m.dir); status == exitOK {
+				t.Errorf("%s with %q passes:\n%s%s", name, text, out, errs)
 			}
 		}
 	}

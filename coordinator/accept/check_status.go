@@ -1,6 +1,7 @@
 package accept
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -76,7 +77,7 @@ func DescribeStatuses(all []NodeStatus) string {
 	}
 	nodes := map[Status][]string{}
 	for _, s := range all {
-		nodes[s.Status] = append(nodes[s.Status], s.Node)
+		nodes[s.Status] = append(nodes[s.Status], cmp.Or(s.Node, "unnamed"))
 	}
 	var clauses []string
 	for _, status := range []Status{Failed, Unverified, Passed} {

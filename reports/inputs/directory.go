@@ -227,9 +227,7 @@ func (s *search) readText(path string) error {
 		s.addForeign(path, f.err)
 	default:
 		s.strays = append(s.strays, f)
-		if f.Text.Lines == 0 {
-			s.census.addEmpty(path)
-		}
+		s.census.addBlank(path)
 		if cause := cmp.Or(f.err, f.Text.Damage); cause != nil || !f.Text.IsOfNCCL {
 			s.addForeign(path, cause)
 		} else {

@@ -271,7 +271,7 @@ func (r *reader) offer(f *File) (isKnown bool, err error) {
 	}
 	if isKnown {
 		r.hasOthers = true
-		r.census.addKnown(f.Path)
+		r.census.addKnown(f.Path, true)
 	}
 	return isKnown, err
 }
@@ -280,7 +280,7 @@ func (r *reader) offer(f *File) (isKnown bool, err error) {
 func (r *reader) add(f File) error {
 	r.census.addInput(f.Path)
 	if t := f.Text; t != nil && (t.Records > 0 || t.Workload != nil) {
-		r.census.addKnown(f.Path)
+		r.census.addKnown(f.Path, false)
 	}
 	// A comparison counts the launches that it has, and a command that was killed leaves its last record cut off.
 	if t := f.Text; t != nil && t.Damage != nil && (r.Others != nil || !t.Own) {

@@ -74,7 +74,7 @@ func (t *Tree) addDirectory(name string, named map[string]bool) error {
 		refusal := refusalOf(source)
 		if refusal == nil {
 			t.Files = append(t.Files, source)
-			names.addKnown(path)
+			names.addKnown(path, false)
 			continue
 		}
 		names.addUnknown(path, refusal)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textio"
 	"busbw/reports/store"
@@ -21,9 +22,10 @@ type Unread struct {
 // A census decides which of the files without a result look like inputs. That depends on the names of the others.
 type census struct {
 	isInput  recognizer
-	known    map[nameKey]int // the files and directories with something that was recognized
-	isKnown  map[string]bool // by the path of a directory
-	hasInput map[string]bool // likewise, with inputs that say nothing about the names of others
+	known    map[nameKey]int  // the files and directories with something that was recognized
+	isOfTool map[nameKey]bool // some of those are not logs or results
+	isKnown  map[string]bool  // by the path of a directory
+	hasInput map[string]bool  // likewise, with inputs that say nothing about the names of others
 	unknown  []suspect
 	damaged  []Unread
 }
@@ -40,7 +42,7 @@ const (
 	fileName nameForm = iota
 	directoryName
 	archiveName // without any suffix; an archive may hold a file or a directory of that name
-	suffixOnly  // of an empty file, because not all nodes have numbers in their names
+	suffixOnly  // of a file without output, because not all nodes have numbers in their names
 )
 
 func keyOf(path string, form nameForm) nameKey {
@@ -61,18 +63,23 @@ type suspect struct {
 	cause error // why it could not be read; nil if it was
 }
 
-// addKnown adds a file that was recognized, and the directories above it.
-func (c *census) addKnown(path string) {
+// addKnown adds a file that was recognized, and the directories above it. isOfTool is true for tool output and pair tables.
+func (c *census) addKnown(path string, isOfTool bool) {
 	if c.known == nil {
-		c.known, c.isKnown = map[nameKey]int{}, map[string]bool{}
+		c.known, c.isOfTool, c.isKnown = map[nameKey]int{}, map[nameKey]bool{}, map[string]bool{}
+	}
+	count := func(path string, form nameForm) {
+		key := keyOf(path, form)
+		c.known[key]++
+		c.isOfTool[key] = c.isOfTool[key] || isOfTool
 	}
 	if !c.isKnown[path] {
-		c.known[keyOf(path, suffixOnly)]++
+		count(path, suffixOnly)
 	}
 	for form := fileName; !c.isKnown[path]; path, form = filepath.Dir(path), directoryName {
 		c.isKnown[path] = true
-		c.known[keyOf(path, form)]++
-		c.known[keyOf(path, archiveName)]++
+		count(path, form)
+		count(path, archiveName)
 	}
 }
 
@@ -112,9 +119,16 @@ func (c *census) addUnknown(path string, cause error) {
 	}
 }
 
-// addEmpty adds a file without a line, in addition to addUnknown.
-func (c *census) addEmpty(path string) {
-	if store.HasInputSuffix(path) {
+// noOutput matches a text that is empty, or ends with the shell's reason for not running a command.
+var noOutput = lazyregexp.New(`(?:^|: (?:command )?not found|: No such file or directory|: Permission denied)\s*$`)
+
+// addBlank adds a text in which nothing was recognized, in addition to addUnknown.
+func (c *census) addBlank(path string) {
+	const maxBytes = 4 << 10
+	if !store.HasInputSuffix(path) {
+		return
+	}
+	if text, err := textio.ReadFile(path, maxBytes); err == nil && noOutput.Match(text) {
 		c.unknown = append(c.unknown, suspect{path: path, form: suffixOnly})
 	}
 }
@@ -124,8 +138,8 @@ func (c *census) addDirectory(path string) {
 	c.unknown = append(c.unknown, suspect{path: path, form: directoryName})
 }
 
-// unread returns the damaged files, and the others that are named like those that were recognized. Such a name counts for a readable
-// file only if half of its bearers were recognized, because most ranks of a job print nothing.
+// unread returns the damaged files, and the others that are named like those that were recognized. The name of a log counts for a
+// readable file only if half of its bearers were recognized, because most ranks of a job print nothing.
 func (c *census) unread() []Unread {
 	suspects := sliceutil.Filter(c.unknown, func(s suspect) bool { return !c.isKnown[s.path] && !c.hasInput[s.path] })
 	silent := map[nameKey]int{}
@@ -134,10 +148,10 @@ func (c *census) unread() []Unread {
 	}
 	all := slices.Clone(c.damaged)
 	for _, s := range suspects {
-		switch known := c.countKnown(s); {
+		switch key, known := keyOf(s.path, s.form), c.countKnown(s); {
 		case known > 0 && s.cause != nil:
 			all = append(all, Unread{s.path, s.cause})
-		case known >= silent[keyOf(s.path, s.form)]:
+		case known >= silent[key] || c.isOfTool[key]:
 			all = append(all, Unread{s.path, fmt.Errorf("%s: nothing in it is recognized, unlike in others of such a name", s.path)})
 		}
 	}
