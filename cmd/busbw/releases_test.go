@@ -25,7 +25,6 @@ import (
 	"busbw/coordinator/cables"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/selftest"
-	"busbw/reports/compare"
 	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 	"busbw/reports/render"
