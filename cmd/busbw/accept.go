@@ -163,8 +163,8 @@ func (f *acceptFlags) run(ctx context.Context, out io.Writer, s measure.Setup) e
 	f.Nodes, f.AdaptCommand, f.Invocation.Release = f.nodes, f.cluster.withLauncher, version
 	if f.cluster.source() == fromSSH {
 		f.ExplainAbsence, f.ExpectAfterStart = f.cluster.explainAbsence, f.expectedNodes
+		f.Unstarted = func() []string { return f.cluster.ssh.failures.Hosts() }
 	}
-	f.DeadHosts = func() []string { return f.deadHosts }
 	f.farEnds.Root, f.farEnds.Notes, f.farEnds.Judge = os.DirFS("/"), s.Errs, judge.SwitchPort
 	f.FarEnds = &f.farEnds
 	f.farEnds.LoadMap(cmp.Or(f.Leaves.File, cableMap))

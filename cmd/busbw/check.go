@@ -214,14 +214,15 @@ func (f *checkFlags) checkCluster(ctx context.Context, errs io.Writer) ([]record
 	}
 	defer c.Close()
 	options := measure.GatherOptions{Nodes: f.nodes, Timeout: f.wait, AllowFewer: true, Errs: errs}
-	ws, _, err := f.cluster.gatherWorkers(ctx, c, options)
+	ws, err := f.cluster.gatherWorkers(ctx, c, options)
 	found := f.cluster.missingWorkers(c, ws, f.nodes)
 	if err != nil && (len(found) == 0 || ctx.Err() != nil) {
 		return nil, err
 	}
 	warnOfMixedReleases(c, errs, ws)
 	found = append(found, verdict.UnusableWorkers(c.Workers(), c.Members())...)
-	found = append(found, accept.DeadWorkers(verdict.UnjudgedHosts(c.LostHosts(), c.Members(), found))...)
+	dead := measure.DeadHosts(c, ws, f.nodes, nil)
+	found = append(found, accept.DeadWorkers(verdict.UnjudgedHosts(dead, c.Members(), found))...)
 	n, answered := 0, 0
 	checks, err := c.CheckNodes(ctx, ws, f.watch, f.rate, func(node string, err error) {
 		n++

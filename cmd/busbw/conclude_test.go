@@ -227,12 +227,15 @@ func sweepWith(events []simcluster.Event) func(*testing.T, string) ([]string, sh
 }
 
 // linkWith returns a link test of 10 GB/s, as measure.Link stores it.
-func linkWith(minimum float64, end error) func(*testing.T, string) ([]string, showFunc) {
+func linkWith(minimum float64, end error, dead ...string) func(*testing.T, string) ([]string, showFunc) {
 	return func(t *testing.T, path string) ([]string, showFunc) {
 		got := measure.Outcome{Results: []record.Result{{Verb: record.LinkVerb, Op: "write_bw", Ranks: 2, Nodes: 2, Bytes: 1e6,
 			Seconds: []float64{1e-4}, Hosts: []string{"a", "b"}, Minimum: minimum}}}
 		if end != nil {
 			got.Incidents = append(got.Incidents, record.NewIncident(record.EndedEarly, time.Now(), end.Error()))
+		}
+		if dead != nil {
+			got.Incidents = append(got.Incidents, record.NewIncident(record.NodesDead, time.Now(), "dead", dead...))
 		}
 		w, err := store.Create(path)
 		if err != nil {
@@ -303,6 +306,7 @@ func outcomes() []outcome {
 		{"link", exitOK, exitOK, false, linkWith(1, nil), report},
 		{"link misses --min", exitFound, exitFound, false, linkWith(45, nil), report},
 		{"link loses a worker", exitFail, exitFail, true, linkWith(0, errors.New("node b is gone")), report},
+		{"link beside a dead worker", exitFail, exitFail, true, linkWith(0, nil, "c"), report},
 		{"import", exitOK, exitOK, false, onText("import -o OUTPUT INPUT", logPassed), report},
 		{"import of a failed log", exitFound, exitFound, false, onText("import -o OUTPUT INPUT", logHeader+logRow+logNVLS), ofImport},
 		{"report of a failed log", exitFound, 0, false, onText("report INPUT", logHeader+logRow+logNVLS), nil},

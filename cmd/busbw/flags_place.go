@@ -32,7 +32,6 @@ type placeFlags struct {
 	allowFewer   bool     // continue with fewer than --nodes workers
 	allowOne     bool     // --local may start a single node
 	named        []string // nodes of --only and --expect, which are awaited and never left out
-	deadHosts    []string // hosts whose worker was found dead
 	newHostName  string   // see measure.Setup
 
 	reserveAtOnce bool // for a command that does not reserve its workers itself
@@ -79,7 +78,7 @@ func (f *placeFlags) checkPlacement(req *bench.Request) error {
 // setup returns the measure.Setup for the selected nodes.
 func (f *placeFlags) setup(errs io.Writer) measure.Setup {
 	gather := func(ctx context.Context) (measure.Cluster, []cluster.Member, error) { return f.gather(ctx, errs) }
-	return measure.Setup{Gather: gather, Ranks: f.ranks, Source: "busbw " + version, Errs: errs, NewHostName: f.newHostName}
+	return measure.Setup{Gather: gather, Nodes: f.nodes, Ranks: f.ranks, Source: "busbw " + version, Errs: errs, NewHostName: f.newHostName}
 }
 
 // localName returns the name of the single node that --local starts, or "" if this machine has none.
@@ -145,7 +144,7 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 	left := max(time.Until(deadline), min(f.wait, measure.GossipSettleTime))
 	options := measure.GatherOptions{Nodes: f.nodes, Named: f.named, Timeout: left, AllowFewer: f.allowFewer, Ranks: f.ranks, Errs: errs}
 	options.AreTasks = f.cluster.source() == fromLauncher
-	members, dead, err := f.cluster.gatherWorkers(ctx, c, options)
+	members, err := f.cluster.gatherWorkers(ctx, c, options)
 	if err == nil {
 		err = cluster.CheckReleases(c.Self(), members)
 	}
@@ -156,7 +155,7 @@ func (f *placeFlags) gather(ctx context.Context, errs io.Writer) (measure.Cluste
 		c.Close()
 		return nil, nil, err
 	}
-	f.deadHosts, c.NCCLLog = dead, f.ncclLog
+	c.NCCLLog = f.ncclLog
 	return c, members, nil
 }
 

@@ -105,23 +105,21 @@ func (c *clusterFlags) checkOnlyIsSelected(only []string) error {
 }
 
 // gatherWorkers waits for the workers of o. If o asks for neither a number nor names, it waits for those of --nodelist.
-func (c *clusterFlags) gatherWorkers(ctx context.Context, cl *launch.Client, o measure.GatherOptions,
-) (workers []cluster.Member, dead []string, err error) {
+func (c *clusterFlags) gatherWorkers(ctx context.Context, cl *launch.Client, o measure.GatherOptions) ([]cluster.Member, error) {
 	if c.source() == fromSSH {
-		workers, err = c.gatherStarted(cl, o)
-		return workers, c.ssh.failures.Hosts(), err
+		return c.gatherStarted(cl, o)
 	}
 	if o.Nodes == 0 && len(o.Named) == 0 {
 		o.Named = c.listedNodes()
 	}
-	workers, dead, err = measure.GatherWorkers(ctx, cl, o)
+	workers, err := measure.GatherWorkers(ctx, cl, o)
 	switch {
 	case err == nil:
 		c.noteUnknownNames(cl, o.Errs, c.listedNodes())
 	case errors.Is(err, measure.ErrNoWorkers):
 		err = c.noWorkersError(cl)
 	}
-	return workers, dead, err
+	return workers, err
 }
 
 // awaitMembers waits until all workers are known, and returns a line for the nodes that were asked for and have none.

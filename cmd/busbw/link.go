@@ -194,7 +194,7 @@ func (f *linkFlags) show(out, errs io.Writer, got measure.Outcome, end error) (e
 	if len(got.Results) == 0 {
 		return end
 	}
-	c := verdict.OfLink(got.Results, end, func(step conclusion.Step) string {
+	c := verdict.OfLink(got, end, func(step conclusion.Step) string {
 		if !f.cluster.isLocal() {
 			return f.cluster.withLauncher(strings.TrimSpace(step.Text + " " + f.cluster.targetFlags()))
 		}

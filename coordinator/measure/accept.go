@@ -33,7 +33,7 @@ type AcceptOptions struct {
 	Nodes        int                         // expected number of nodes; 0: unknown
 	Expect       []string                    // expected host names; with Only, those of the delivery, which need not be present
 	Only         []string                    // nodes to accept, for which partners are chosen; nil: all
-	DeadHosts    func() []string             // returns the hosts whose worker Gather found dead; may be nil
+	Unstarted    func() []string             // returns the hosts on which Gather could not start a worker; may be nil
 	Watch        time.Duration               // interval between two readings of the port counters
 	Soak         time.Duration               // 0: no soak test
 	IncludeBusy  bool                        // also measure nodes whose GPUs another process uses
@@ -99,7 +99,7 @@ func Accept(ctx context.Context, s Setup, o AcceptOptions) (out *AcceptResult, e
 		})
 		a.input.OtherWorkers = a.untestedOf(append(present, l.presentHosts()...)) // a repaired node may have joined meanwhile
 		if _, unexpected := cluster.NewNames(o.Expect).Split(l.members); len(unexpected) > 0 {
-			a.addDead(a.untestedOf(l.LostHosts())) // otherwise --expect is the whole delivery, and its missing nodes fail
+			a.addDead(a.untestedOf(l.deadHosts(o.Only))) // otherwise --expect is the whole delivery, and its missing nodes fail
 		}
 		a.input.Findings = append(a.input.Findings, a.lossFindings()...)
 		end = errors.Join(end, l.storeLosses(a.file))
@@ -119,9 +119,9 @@ func (a *acceptRun) lacksAllNamedNodes() bool {
 	return a.opts.ExplainAbsence != nil && len(a.opts.Only) > 0 && len(named) == 0
 }
 
-// addDead adds the hosts whose worker died before the command, as nodes that lack all tests. A re-test is about its nodes alone.
+// addDead adds the hosts whose worker died before the command, as nodes that lack all tests.
 func (a *acceptRun) addDead(hosts []string) {
-	if len(a.opts.Only) > 0 || len(hosts) == 0 {
+	if len(hosts) == 0 {
 		return
 	}
 	if a.input.Untested == nil {
@@ -350,8 +350,8 @@ func (a *acceptRun) checkMembership() []cluster.Member {
 	}
 	if len(f.Only) > 0 { // the others are only possible partners
 		f.Expect, f.Nodes = f.Only, 0
-	} else if f.DeadHosts != nil {
-		f.Expect = slices.Concat(f.Expect, f.DeadHosts())
+	} else if f.Unstarted != nil {
+		f.Expect = slices.Concat(f.Expect, f.Unstarted())
 	}
 	absent := nodename.NewIndex(nil)
 	for _, e := range cluster.NewNames(f.Expect).Missing(a.members) {

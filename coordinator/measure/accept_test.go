@@ -137,9 +137,9 @@ func TestAccept(t *testing.T) {
 			stages: "rrrrr", verdict: record.Fail, failing: "gpu004", failed: "gpu004", last: 5,
 		},
 		{
-			name: "expected and dead nodes fail",
+			name: "expected and unstarted nodes fail",
 			change: func(_ *simcluster.Cluster, o *AcceptOptions) {
-				o.Expect, o.DeadHosts = []string{"gpu000", "gpu006"}, func() []string { return []string{"gpu007"} }
+				o.Expect, o.Unstarted = []string{"gpu000", "gpu006"}, func() []string { return []string{"gpu007"} }
 			},
 			stages: "rrrrr", verdict: record.Fail, failing: "gpu006 gpu007", last: 6,
 		},

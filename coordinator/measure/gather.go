@@ -39,17 +39,17 @@ type GatherOptions struct {
 // ErrNoWorkers is returned if a command finds no worker that it may use.
 var ErrNoWorkers = errors.New("no worker is in the cluster: start busbw worker on each node; busbw members lists the members")
 
-// GatherWorkers returns the workers to measure on, and the hosts whose worker gossip listed but is dead.
-func GatherWorkers(ctx context.Context, m Membership, o GatherOptions) (workers []cluster.Member, dead []string, err error) {
+// GatherWorkers returns the workers to measure on.
+func GatherWorkers(ctx context.Context, m Membership, o GatherOptions) ([]cluster.Member, error) {
 	g := &gatherer{GatherOptions: o, membership: m, named: cluster.NewNames(o.Named), blocked: map[string]bool{}}
 	if err := g.wait(ctx); err != nil {
-		return nil, g.dead, err
+		return nil, err
 	}
-	workers, err = ChooseWorkers(m.Workers(), o)
+	workers, err := ChooseWorkers(m.Workers(), o)
 	for i, w := range workers {
 		workers[i].Blocked = g.blocked[w.ID]
 	}
-	return workers, g.dead, err
+	return workers, err
 }
 
 // ChooseWorkers returns those of the present workers to measure on.

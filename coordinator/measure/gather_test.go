@@ -65,7 +65,7 @@ func TestGatherWaitsAndChooses(t *testing.T) {
 			}
 			var output strings.Builder
 			c.options.Timeout, c.options.Errs = time.Minute, &output
-			workers, _, err := GatherWorkers(t.Context(), m, c.options)
+			workers, err := GatherWorkers(t.Context(), m, c.options)
 			fmt.Fprint(&output, err)
 			got := strings.Join(hostNames(workers), " ")
 			if took := time.Since(began); got != c.workers || took != c.took || !strings.Contains(output.String(), c.output) {
@@ -104,14 +104,15 @@ func TestGatherWorkers(t *testing.T) {
 	} {
 		simulate(t, c.name, func(t *testing.T) {
 			m := &fakeMembership{workers: []cluster.Member{{Host: "a"}, {Host: "b"}, {Host: "c"}}, dead: c.dead}
-			c.options.Timeout, c.options.Errs = time.Minute, t.Output()
+			var errs strings.Builder
+			c.options.Timeout, c.options.Errs = time.Minute, &errs
 			began := time.Now()
-			workers, dead, err := GatherWorkers(t.Context(), m, c.options)
+			workers, err := GatherWorkers(t.Context(), m, c.options)
 			if (err != nil) != (c.workers == 0) || err == nil && len(workers) != c.workers {
 				t.Errorf("%d workers, %v; want %d", len(workers), err, c.workers)
 			}
-			if took := time.Since(began); took != c.took || strings.Join(dead, " ") != c.dead {
-				t.Errorf("dead: %q after %s; want %q after %s", dead, took, c.dead, c.took)
+			if took := time.Since(began); took != c.took || strings.Contains(errs.String(), "the worker of b is gone") != (c.dead != "") {
+				t.Errorf("took %s; want %s, and a note of %q:\n%s", took, c.took, c.dead, &errs)
 			}
 		})
 	}
@@ -120,7 +121,7 @@ func TestGatherWorkers(t *testing.T) {
 func TestGatherNotesTooManyRanks(t *testing.T) {
 	var errs strings.Builder
 	m := &fakeMembership{workers: []cluster.Member{{Host: "a", Ranks: 2}, {Host: "b", Ranks: 9}}}
-	if _, _, err := GatherWorkers(t.Context(), m, GatherOptions{Nodes: 2, Timeout: time.Hour, Ranks: 9, Errs: &errs}); err != nil {
+	if _, err := GatherWorkers(t.Context(), m, GatherOptions{Nodes: 2, Timeout: time.Hour, Ranks: 9, Errs: &errs}); err != nil {
 		t.Fatal(err)
 	}
 	if s := errs.String(); !strings.Contains(s, "--ranks 9") || !strings.Contains(s, "offers 2") || strings.Contains(s, "offers 9") {

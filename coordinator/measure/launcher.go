@@ -21,7 +21,8 @@ import (
 type launcher struct {
 	Setup
 	Cluster
-	members        []cluster.Member // workers that joined
+	gathered       []cluster.Member // workers that joined
+	members        []cluster.Member // those that the command uses
 	runID          string
 	nextLaunch     int               // number of the next launch
 	known          bench.Calibration // measured by the last launch

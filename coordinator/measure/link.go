@@ -46,6 +46,7 @@ func Link(ctx context.Context, s Setup, o LinkOptions) (out Outcome, err error) 
 		if err != nil {
 			return err
 		}
+		l.storeDead(file, record.LinkVerb, l.deadHosts(o.Members))
 		nodes, err := launch.Nodes(members, 1)
 		if err != nil {
 			return err

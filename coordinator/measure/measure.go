@@ -45,6 +45,7 @@ type Setup struct {
 	// Gather joins or starts a cluster and waits for its workers. It is called after everything that can fail
 	// without a cluster has been checked.
 	Gather func(context.Context) (Cluster, []cluster.Member, error)
+	Nodes  int       // the number of workers that the user has asked for; 0: all
 	Ranks  int       // per node; 0: as many as each worker offers
 	Source string    // "busbw VERSION"
 	Errs   io.Writer // receives progress and notes
@@ -78,7 +79,7 @@ func (s Setup) withCluster(ctx context.Context, id string, do func(*launcher) er
 			fmt.Fprintln(s.Errs, "busbw: warning: leaving the cluster:", err)
 		}
 	}()
-	return do(&launcher{Setup: s, Cluster: c, members: members, knownFor: members, runID: id})
+	return do(&launcher{Setup: s, Cluster: c, gathered: members, members: members, knownFor: members, runID: id})
 }
 
 // printNotes prints notes about settings that do not apply.

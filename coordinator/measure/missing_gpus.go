@@ -63,7 +63,9 @@ func isOfMissingGPUs(r *record.Result) bool {
 }
 
 // isOfWholeRun reports whether r is an incident that belongs to no case and to no round.
-func isOfWholeRun(r *record.Result) bool { return IsPacketLoss(r) || isOfMissingGPUs(r) }
+func isOfWholeRun(r *record.Result) bool {
+	return IsPacketLoss(r) || isOfMissingGPUs(r) || isOfDeadWorkers(r)
+}
 
 // MissingGPUFindings returns a failure for each node that lacked GPUs in a run.
 func MissingGPUFindings(records []record.Result) (out []record.Finding) {

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"busbw/collectives/reduce"
-	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/cluster"
 	"busbw/coordinator/pairs"
@@ -169,10 +168,8 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		if err := l.reserve(ctx, members); err != nil {
 			return err
 		}
-		var dead []string
-		if len(o.Only) == 0 {
-			dead = l.LostHosts()
-		}
+		dead := l.deadHosts(o.Only)
+		l.storeDead(file, req.Verb, dead)
 		if l.members = members; o.Profile != nil {
 			found, topologies := l.findHardware(ctx, file)
 			o.Profile = o.Profile.For(found)
@@ -203,10 +200,6 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 		}
 		lost := slices.Concat(p.lost, LossFindings(l.losses...))
 		out = PairResult{p.table, p.report, append(p.deviceResults, p.pairResults...), lost, dead, file.StoredFile, o.Profile}
-		if len(dead) > 0 && file.Records > 0 {
-			incident := record.NewIncident(record.NodesDead, time.Now(), accept.DescribeLost(dead), dead...)
-			err = errors.Join(err, file.write(l.stamp(incident, req.Verb)))
-		}
 		return l.recordEnd(file, req.Verb, errors.Join(err, l.storeLosses(file)), p.lost...)
 	})
 	return out, err

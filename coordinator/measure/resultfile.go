@@ -41,7 +41,8 @@ type resultFile struct {
 	failed    bool            // a write has failed
 	hardware  profile.Found   // for the measurements that are written; zero if it is unknown
 
-	unstored *record.RunProfile // for the next record
+	unstored     *record.RunProfile // for the next record
+	unstoredDead *record.Result     // an incident that follows the next result
 }
 
 // openResults opens the file to resume, or creates output. If both are empty, it creates a file in ./results.
@@ -99,6 +100,9 @@ func (r *resultFile) write(records ...record.Result) error {
 	if r.unstored != nil && len(records) > 0 {
 		records = slices.Clone(records)
 		records[0].Profile, r.unstored = r.unstored, nil
+	}
+	if r.unstoredDead != nil && len(record.WithoutIncidents(records)) > 0 {
+		records, r.unstoredDead = append(slices.Clip(records), *r.unstoredDead), nil
 	}
 	if err := r.w.WriteAll(r.withNetwork(records)); err != nil {
 		r.failed = true

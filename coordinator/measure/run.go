@@ -83,6 +83,8 @@ func Run(ctx context.Context, s Setup, o RunOptions) (out Outcome, err error) {
 		if len(file.stored) > 0 {
 			l.resumeOrder(slices.MaxFunc(file.stored, func(a, b record.Result) int { return a.Nodes - b.Nodes }).Hosts)
 			l.noteHostChange(file.stored)
+		} else { // a resumed run has the nodes with which it began
+			l.storeDead(file, record.RunVerb, l.deadHosts(nil))
 		}
 		o = o.withSeriesScopes()
 		if o.ForProfile {

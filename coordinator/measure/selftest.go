@@ -37,7 +37,11 @@ func Selftest(ctx context.Context, s Setup, o SelftestOptions) *selftest.Report 
 			report.Secret = c.Secret()
 		}
 		t := &selftester{SelftestOptions: o, launcher: l, report: report}
-		return t.run(ctx)
+		dead := l.deadHosts(nil)
+		if err := t.run(ctx); err != nil || len(dead) == 0 {
+			return err
+		}
+		return errors.New(DeadText(dead))
 	})
 	return report
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,6 +108,24 @@ func TestValuesOfARun(t *testing.T) {
 			expectFields(t, name, r.Network, record.Network{Ports: 4, Gbps: 400, Link: "InfiniBand"})
 		}
 	})
+}
+
+func TestALinkTestOfAllNodesStoresADeadWorker(t *testing.T) {
+	for members, want := range map[string]string{"": "gone7", "gpu000 gpu001": ""} {
+		simulate(t, members, func(t *testing.T) {
+			sim := newCluster(t, 3, 1)
+			sim.Dead = []string{"gone7"}
+			o := LinkOptions{Members: strings.Fields(members), QPs: 1, Depth: 5, Tests: []launch.PairTest{{Kind: "write_bw", Size: 9000}},
+				Output: filepath.Join(t.TempDir(), "r.jsonl"), Row: func(record.Result) {}}
+			setup, _ := tapCluster(sim)
+			got, err := Link(t.Context(), setup, o)
+			if err != nil {
+				t.Fatal(err)
+			}
+			expectValue(t, "live", strings.Join(DeadHostsIn(got.Incidents), " "), want)
+			expectValue(t, "stored", strings.Join(DeadHostsIn(readResults(t, o.Output)), " "), want)
+		})
+	}
 }
 
 func TestValuesOfALinkTest(t *testing.T) {

@@ -243,7 +243,7 @@ func (s *sweep) planLaunches() error {
 	}
 	tests := (len(s.Manifest.Variants) - 1) * pooled
 	need := compare.LeastLaunches(tests)
-	s.Manifest.Hosts = hosts
+	s.Manifest.Hosts, s.Manifest.Dead = hosts, s.deadHosts(nil)
 	if s.Manifest.Launches == 0 {
 		s.Manifest.Launches = max(need, compare.LeastLaunches((len(s.Manifest.Variants)-1)*single)) // to test each size
 	}

@@ -39,6 +39,7 @@ type Manifest struct {
 	Workload   []jobs.Test         `json:"workload,omitempty"` // the logs need not outlive the start of the sweep
 	Job        *Job                `json:"job,omitempty"`      // of Workload
 	Hosts      []string            `json:"hosts"`
+	Dead       []string            `json:"dead,omitempty"` // hosts whose worker had died before it began
 	Version    string              `json:"version"`
 	Began      time.Time           `json:"began"`
 }
@@ -329,6 +330,8 @@ func (s *SweepResult) WhyIncomplete(t *compare.Tuning) string {
 		return "the sweep has not yet measured its advice"
 	case !s.HasComparison():
 		return "no setting was compared with another: resume the sweep with a larger --budget"
+	case len(s.Manifest.Dead) > 0:
+		return DeadText(s.Manifest.Dead)
 	}
 	return ""
 }

@@ -21,10 +21,11 @@ func ofResults(results []record.Result, ends imports.Ends, limits Limits) conclu
 }
 
 // OfLink returns the conclusion of link tests. end is the error that ended them early, if any, and word adds the command's flags to a step.
-func OfLink(results []record.Result, end error, word func(conclusion.Step) string) conclusion.Conclusion {
-	c := ofResults(results, imports.Ends{}, Limits{})
+func OfLink(got measure.Outcome, end error, word func(conclusion.Step) string) conclusion.Conclusion {
+	c := ofResults(got.Results, imports.Ends{}, Limits{})
 	markEnd(&c, end)
 	c.FillIn(word)
+	markDead(&c, measure.DeadHostsIn(got.Incidents)) // its step is no command
 	return c
 }
 

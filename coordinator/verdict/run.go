@@ -63,6 +63,7 @@ func OfRun(got measure.Outcome, run Run, end error) (v Verdict) {
 	}
 	addPacketLoss(c, got.Incidents)
 	addMissingGPUs(c, got.Incidents)
+	markDead(c, measure.DeadHostsIn(got.Incidents))
 	addEndOfRun(c, got.Results, end)
 	c.SweepWith(run.Sweep)
 	run.Trial.explain(c, got)

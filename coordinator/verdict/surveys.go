@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"busbw/coordinator/accept"
+	"busbw/coordinator/measure"
 	"busbw/coordinator/selftest"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
@@ -22,7 +23,7 @@ func OfSurvey(faults, dead []string) *conclusion.Conclusion {
 // markDead adds the hosts whose worker is dead, if there are any.
 func markDead(c *conclusion.Conclusion, hosts []string) {
 	if len(hosts) > 0 {
-		c.MarkIncomplete("no result of " + accept.DescribeLost(hosts))
+		c.MarkIncomplete(measure.DeadText(hosts))
 		c.Propose(conclusion.StepGoOn, accept.DeadWorkerRemedy)
 	}
 }

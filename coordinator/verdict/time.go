@@ -89,6 +89,7 @@ func addHistory(c *conclusion.Conclusion, records []record.Result) (changes []Ch
 	}
 	addPacketLoss(c, records)
 	addMissingGPUs(c, records)
+	markDead(c, measure.DeadHostsIn(records))
 	markStoredEnd(c, records)
 	return changes
 }

@@ -35,7 +35,7 @@ type Tuning struct {
 	Warnings []string  `json:"warnings,omitempty"`
 	// Cures are the settings that always work where the baseline always fails, the safest and shortest first.
 	Cures []int `json:"cures,omitempty"`
-	// Incomplete says why the sweep lacks launches. The caller sets it.
+	// Incomplete says what the sweep lacks for a verdict. The caller sets it.
 	Incomplete string `json:"incomplete,omitempty"`
 	// FollowUp is the next step if there is an UnusedGain. The caller sets it.
 	FollowUp string `json:"-"`

@@ -31,7 +31,7 @@ const (
 	NodesMissing IncidentKind = "missing"     // a new watch did not find Nodes; the record's time is their last test
 	NodesBack    IncidentKind = "back"        // the workers of Nodes answer again
 	NodesDropped IncidentKind = "dropped"     // the command went on without Nodes
-	NodesDead    IncidentKind = "dead"        // the workers of Nodes had died before a pair test
+	NodesDead    IncidentKind = "dead"        // the workers of Nodes had died before the command
 	NodesBusy    IncidentKind = "busy"        // a watch never found Nodes idle, so it did not test them
 	GPUsMissing  IncidentKind = "lacks_gpus"  // Nodes have fewer GPUs than the profile of a run
 	PacketLoss   IncidentKind = "packet_loss" // TCP lost packets on the link of one node, or between two

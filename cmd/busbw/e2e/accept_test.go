@@ -98,7 +98,7 @@ func TestAccept(t *testing.T) {
 	}
 }
 
-// A worker that has just died fails only its own node, whether or not --nodes counts it.
+// A worker that has just died leaves only its own node unverified, whether or not --nodes counts it.
 func TestAcceptBesideADeadWorker(t *testing.T) {
 	hosttest.NeedNoGPU(t)
 	if testing.Short() {
@@ -117,6 +117,9 @@ func TestAcceptBesideADeadWorker(t *testing.T) {
 		out, errs, status := clitest.Run(t, slices.Concat(strings.Fields("accept --bytes 64K --min 0.00001 --min-both 0.00001 "+flags), []string{"--output", dir}, join)...)
 		if failing, _ := os.ReadFile(filepath.Join(dir, "failing_nodes.txt")); status != exitFound || string(failing) != "dead\n" {
 			t.Errorf("%q: exit %d, failing %q\n%s%s", flags, status, failing, out, errs)
+		}
+		if !strings.Contains(out, "could not be verified (dead)") || strings.Contains(out, "did not pass") {
+			t.Errorf("%q: the first line is not that of an unverified node:\n%s", flags, out)
 		}
 	}
 }
