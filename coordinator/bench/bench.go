@@ -37,11 +37,12 @@ type Bench struct {
 	Run           string          // run ID
 	Launch        int
 	Nodes         []launch.Node
-	Source        string           // "busbw VERSION"
-	Token         []byte           // 32 random bytes that authenticate this launch's connections
-	Calibration   Calibration      // if an earlier launch has filled it in, Open does not measure the limits
-	ResumedOn     string           // Measure moves it into the next result
-	GPUProcesses  []record.Finding // likewise
+	Source        string                   // "busbw VERSION"
+	Token         []byte                   // 32 random bytes that authenticate this launch's connections
+	Calibration   Calibration              // if an earlier launch has filled it in, Open does not measure the limits
+	ResumedOn     string                   // Measure moves it into the next result
+	GPUProcesses  []record.Finding         // likewise
+	uncopied      map[string]record.Result // see measureOnce
 	session       commander
 	req           *Request
 	addrs         []string

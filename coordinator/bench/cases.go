@@ -122,6 +122,9 @@ func (r *Request) Cases(nodes []launch.Node) (cases []Case, notes []string, err 
 		}
 		cases = append(cases, r.forEngines(cs)...)
 	}
+	if r.hasGroupTwice(nodes) {
+		notes = append(notes, sameGroupNote)
+	}
 	if r.NoFP8 != "" {
 		cases = slices.DeleteFunc(cases, func(c Case) bool { return c.nccl && isFP8(c.dtype) })
 		notes = append(notes, "-d all leaves out f8e4m3 and f8e5m2 on NCCL, as nccl-tests does; "+r.NoFP8)

@@ -29,6 +29,14 @@ func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 		}
 		err = b.explainUnreached(c, err)
 	}()
+	res, err = b.measureOnce(c, func() (record.Result, error) { return b.measure(ctx, c) })
+	if k, ok := b.session.(*launch.Session); ok && err == nil {
+		k.Export(res)
+	}
+	return res, err
+}
+
+func (b *Bench) measure(ctx context.Context, c Case) (res record.Result, err error) {
 	b.byNode = nil
 	c, err = b.resolveAuto(ctx, b.withRails(c))
 	res = b.NewResult(c)
@@ -56,9 +64,6 @@ func (b *Bench) Measure(ctx context.Context, c Case) (res record.Result, err err
 	}
 	if err := b.remeasureLimits(ctx, c, &res); err != nil {
 		return res, err
-	}
-	if k, ok := b.session.(*launch.Session); ok {
-		k.Export(res)
 	}
 	if b.req.Trace != nil {
 		return res, b.trace(ctx, c, &res)

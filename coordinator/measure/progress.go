@@ -77,7 +77,7 @@ func (s *progress) start(nodes []launch.Node, facts []string, launch, cases int)
 func (s *progress) row(r record.Result) {
 	s.bar.Clear()
 	s.print(r)
-	if trouble := conclusion.Trouble(&r); trouble != "" && s.live == nil {
+	if trouble := conclusion.Trouble(&r); trouble != "" && s.live == nil && r.CopyOf == "" {
 		terminal.Notice(s.errs, trouble)
 	}
 	s.advance()
@@ -85,7 +85,7 @@ func (s *progress) row(r record.Result) {
 
 // print passes a result to the outputs that show each at once.
 func (s *progress) print(r record.Result) {
-	if s.live != nil {
+	if s.live != nil && r.CopyOf == "" {
 		s.live(r)
 	}
 	if s.table != nil {

@@ -61,6 +61,8 @@ type Row struct {
 	split   string            // the rule that formed the groups of the first side, if any
 	shape   string            // see record.Result.GroupShape
 	calls   float64           // in a job's log; 0 unless it is a case of a workload
+
+	alsoScope string // the scope that has only copies of its results, if any
 }
 
 // Cell is the measurement of one side in a row. Change is the change of speed against the baseline: 0.05 is 5 %
@@ -138,10 +140,12 @@ func Compare(sides []Input, o CompareOptions) (*Comparison, error) {
 	cases, order, sides = hosts.cases, hosts.order, hosts.withoutUnusedRuns(sides)
 	c.pooling = hosts.poolingNote()
 	measured := sliceutil.Map(sides, func(s Input) map[string]bool { return measuredOps(s.Samples) })
-	for _, k := range order {
+	tested, copied := withoutCopies(cases, order, apart)
+	for _, k := range tested {
 		isUnrelated := o.History != nil && firstOf(cases[k][1:], anyRecord) == nil // a directory may hold any tests
 		switch row := hosts.newRow(k, apart, o); {
 		case row.comparable() && !isEarlyCrash(cases[k], measured):
+			row.alsoScope = copied[k]
 			c.Rows = append(c.Rows, row)
 		case hasWrongData(row) && !isUnrelated:
 			c.wrongAlone = append(c.wrongAlone, row)

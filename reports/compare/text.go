@@ -34,6 +34,9 @@ func CompareFormats() []string { return compareFormats().Names() }
 
 // Render writes the comparison in one of the formats "table", "md", "json" and "csv".
 func (c *Comparison) Render(w io.Writer, format string) error {
+	if format == fmtutil.JSONFormat || format == fmtutil.CSVFormat {
+		c = c.withCopies()
+	}
 	return compareFormats().Write(w, format, c)
 }
 

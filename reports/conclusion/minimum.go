@@ -66,7 +66,7 @@ func peaksOf(results []record.Result) (peaks []peak, skipped []string) {
 // It compares the busbw, or the payload rate of link tests. The outcome goes into the speed line, where source names
 // the threshold. If no result has a bandwidth, the conclusion is incomplete.
 func (c *Conclusion) CheckMinimum(results []record.Result, minimum float64, source string) (missed bool) {
-	peaks, skipped := peaksOf(results)
+	peaks, skipped := peaksOf(record.WithoutCopies(results))
 	if len(peaks) == 0 {
 		if len(results) > 0 {
 			c.MarkUnmatched(source, minimum, "no result has a bandwidth")

@@ -37,7 +37,7 @@ func Summarize(results []record.Result) Conclusion { return SummarizeLogs(result
 
 // SummarizeLogs is Summarize for results whose logs may have failed. failure says why, and is "" if they have not.
 func SummarizeLogs(results []record.Result, failure string) Conclusion {
-	c, own := summarize(results)
+	c, own := summarize(record.WithoutCopies(results))
 	if failure != "" {
 		c.Fail(failure)
 	}

@@ -50,6 +50,9 @@ type Result struct {
 
 	Split *Split `json:"split,omitempty"` // GlobalScope: how the ranks were cut into groups; absent: one group
 
+	// CopyOf is the scope of the result that this one repeats. On one node, intra and global are one group, which is measured once.
+	CopyOf string `json:"copy_of,omitempty"`
+
 	Logged *Logged `json:"logged,omitempty"` // with --workload: the calls of the job that the case stands for
 
 	LongRound bool       `json:"long_round,omitempty"` // PairScope: part of the search for unsteady ports

@@ -38,10 +38,18 @@ func Formats() []string { return formats().Names() }
 
 // Render writes results in one of the Formats. docs/reference/formats.md describes them.
 func Render(w io.Writer, name string, results []record.Result) error {
-	if name != fmtutil.JSONFormat {
-		results = record.WithoutIncidents(results)
+	return formats().Write(w, name, shownIn(name, results))
+}
+
+// shownIn returns the records that a format shows. Programs select results by scope, so only their formats have the copies.
+func shownIn(format string, records []record.Result) []record.Result {
+	switch format {
+	case fmtutil.JSONFormat:
+		return records
+	case fmtutil.CSVFormat, fmtutil.JUnitFormat, fmtutil.PrometheusFormat, fmtutil.NCCLFormat:
+		return record.WithoutIncidents(records)
 	}
-	return formats().Write(w, name, results)
+	return record.WithoutCopies(record.WithoutIncidents(records))
 }
 
 func writeJSONLines(b *bytes.Buffer, results []record.Result, _ terminal.Terminal) error {
@@ -76,9 +84,7 @@ var ErrNoPlace = errors.New("the format cannot show findings")
 //
 // junit and prom include the verdicts of acceptances and profiles, and the command's own.
 func RenderWith(w io.Writer, name string, results []record.Result, a conclusion.Attachments) error {
-	if name != fmtutil.JSONFormat {
-		results = record.WithoutIncidents(results)
-	}
+	results = shownIn(name, results)
 	concluded := a.Final != nil
 	judged := len(a.Accepted) > 0 || slices.ContainsFunc(a.Findings, record.Finding.IsProfileLimit)
 	isPage := name == fmtutil.HTMLFormat || name == fmtutil.MarkdownFormat

@@ -82,7 +82,7 @@ func memorySize(r *record.Result) int {
 	n := int(unsafe.Sizeof(*r)) + 8*(len(r.Seconds)+len(r.RankP50)+len(r.RankNodes)) + len(r.Pairs)*int(unsafe.Sizeof(record.Pair{}))
 	for _, s := range [...]string{r.Run, r.Verb, r.Op, r.Algorithm, r.Engine, r.Scope, r.Link, r.Memory, r.Dtype, r.Redop,
 		r.Mode, r.Layout, r.GPUWait, r.Average, r.Start, r.Source, r.Error, r.ErrorKind, r.ErrorCause.What, r.ErrorCause.Remedy,
-		r.ResumedOn} {
+		r.ResumedOn, r.CopyOf} {
 		n += len(s)
 	}
 	n += 8*(len(r.RankP99)+len(r.RankMean)+len(r.WrongNodes)+len(r.BusyNodes)) + len(r.Network.Link)

@@ -120,9 +120,12 @@ func IsOfEachNode(r *record.Result) bool {
 }
 
 // Tables arranges the results that it Takes. The tables of an operation are adjacent, in the order of their first results.
-func Tables(results []record.Result) []*Table { return TablesOf(sliceutil.Pointers(results)) }
+// A result that was stored for two scopes is one repeat.
+func Tables(results []record.Result) []*Table {
+	return TablesOf(slices.DeleteFunc(sliceutil.Pointers(results), record.IsCopyAmong(results)))
+}
 
-// TablesOf is like [Tables], and spares a copy of selected results.
+// TablesOf is like [Tables] for selected results, which the caller has passed through record.WithoutCopies.
 func TablesOf(results []*record.Result) (tables []*Table) {
 	for _, tests := range testsByOp(results) {
 		differing := differingTraits(tests)
