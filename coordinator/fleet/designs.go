@@ -5,7 +5,6 @@ import (
 
 	"busbw/coordinator/profile"
 	"busbw/reports/hardware"
-	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 
@@ -96,8 +95,7 @@ func enforce(p *profile.Profile, found []record.Finding) {
 		case f.MayBeUncabled && p.NICs != nil && p.NICs.Ordered:
 			f.MayBeUncabled = false
 		case f.State != record.ByDesign:
-		case f.ID == findingid.GPUDirect && p.DemandsGPUDirect():
-			f.Verdict, f.State, f.Want = record.Fail, "", fmt.Sprintf("GPUDirect RDMA (profile %s)", p.Name)
+		case p.EnforceGPUDirect(f):
 		case f.Slot != nil && hardware.SlotGbps(hardware.PCIeGeneration(f.Slot.GTs), f.Slot.Lanes) < p.MinSlotGbps():
 			f.Verdict, f.State, f.Want = record.Fail, "", fmt.Sprintf("PCIe Gen%d x%d (profile %s)", p.PCIe.Gen, p.PCIe.Width, p.Name)
 		}

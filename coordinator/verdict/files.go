@@ -48,6 +48,7 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	}
 	v.Changes = addHistory(c, loaded.Records)
 	addChecks(c, *loaded)
+	requireGPUDirect(c, p, v.logged)
 	addUnfinished(c, files, loaded, p != nil && !p.Implied)
 	if c.OK() { // a failure in a log decides the exit status
 		markEnd(c, loaded.Ends.Unreadable())
@@ -78,6 +79,16 @@ func OfFiles(files []string, loaded *imports.Loaded, p *profile.Profile) (v File
 	c.AddNote(loaded.Ends.Unlisted())
 	c.FillIn(v.Limits.wordForFiles)
 	return v
+}
+
+// requireGPUDirect fails the logs in which NCCL disabled GPUDirect RDMA, if p demands it. It changes their findings.
+func requireGPUDirect(c *conclusion.Conclusion, p *profile.Profile, logged []record.Finding) {
+	for _, f := range sliceutil.Pointers(logged) {
+		if p.EnforceGPUDirect(f) {
+			c.Fail("NCCL disabled GPUDirect RDMA, which profile " + textfmt.SanitizeCell(p.Name) + " demands")
+			c.Propose(conclusion.StepSlowPath, f.Remedy)
+		}
+	}
 }
 
 // A Sweep is a stored sweep with its own conclusion.

@@ -29,6 +29,9 @@ func (t *Text) check(file string, checker Checker, job *Job) {
 	if more := t.addChecks(problems); more > 0 {
 		t.unlisted = "for " + textfmt.Count(more, "more finding") + ", run busbw check --from " + textfmt.ShellQuote(file)
 	}
+	if i := slices.IndexFunc(t.Findings, nccllog.IsGPUDirectWarning); i >= 0 && !t.Bad() { // it is not why a job has failed
+		nccllog.SetGPUDirectVerdict(&t.Findings[i], t.Findings[i].State)
+	}
 	if err != nil && t.IsLog {
 		t.Damage = cmp.Or(t.Damage, fmt.Errorf("%s: %w", t.Name, err))
 	}

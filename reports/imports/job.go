@@ -20,6 +20,8 @@ type Job struct {
 
 	Comparison Comparison
 
+	GPUDirectState string // of its warning about GPUDirect RDMA, if it has one
+
 	// Failed means that busbw import exits with 3. Otherwise the following lists are empty.
 	Failed     bool
 	HasEnded   bool            // the log does not merely stop: it has an error, or a test follows one that hung
@@ -76,6 +78,9 @@ func concludeJob(reader *nccltests.Job, sink *parser.Sink, hasWrongRows wrongRun
 	job.HasTest, job.Failed = len(text.Runs) > 0, text.Bad() || len(hasWrongRows) > 0
 	for i := range text.Runs {
 		job.addRun(&text.Runs[i], hasWrongRows[text.Runs[i].Run])
+	}
+	if i := slices.IndexFunc(text.Findings, nccllog.IsGPUDirectWarning); i >= 0 {
+		job.GPUDirectState = text.Findings[i].State
 	}
 	if !job.Failed {
 		return job

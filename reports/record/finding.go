@@ -86,6 +86,9 @@ const IdleFunctionRemedy = "bring the virtual functions up (ip link set NAME up)
 // ByDesign is the State of a warning about a limit with which the machine was built or installed. Nothing is broken.
 const ByDesign = "by-design"
 
+// Needed is the State of a finding that NCCL disabled GPUDirect RDMA, although the hardware calls for it.
+const Needed = "needed"
+
 // InDoubt is the State of a finding about hardware that is either faulty or built so. An acceptance needs the user to state which.
 const InDoubt = "in-doubt"
 

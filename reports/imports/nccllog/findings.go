@@ -56,6 +56,9 @@ func (l *Log) Findings(file string, singleNode bool, reported ...record.Finding)
 	if f, ok := l.gpuDirectFinding(file, singleNode); ok && differing[record.HostsWithoutGPUDirect] == "" {
 		findings = append(findings, f)
 	}
+	if i := slices.IndexFunc(findings, IsGPUDirectWarning); i >= 0 {
+		findings[i].State = l.stateWithoutGPUDirect()
+	}
 	if shm, remedy := l.channelsVia(ncclpath.SHM), l.sharedMemoryRemedy(); shm > 0 && remedy != "" {
 		add(record.Finding{
 			ID: findingid.NCCLPath, Verdict: record.Warn, Subject: "path between GPUs of a node",
@@ -129,6 +132,34 @@ func (l *Log) gpuDirectFinding(file string, singleNode bool) (f record.Finding, 
 		f.Remedy = "NCCL_DMABUF_ENABLE=0 rules out dma-buf, so unset it first; " + f.Remedy
 	}
 	return f, true
+}
+
+// IsGPUDirectWarning reports whether f says that a job lacked GPUDirect RDMA.
+func IsGPUDirectWarning(f record.Finding) bool {
+	return f.ID == findingid.NCCLGDR && f.Verdict == record.Warn
+}
+
+// stateWithoutGPUDirect decides for all commands how much it matters that NCCL disabled GPUDirect RDMA. It is record.Needed if the
+// hardware calls for it, record.ByDesign if only a profile can, and "" if nothing shows that the job has lost it against its will.
+func (l *Log) stateWithoutGPUDirect() string {
+	nics := l.gdr.Disabled()
+	_, requested := l.requested(findingid.GPUDirect)
+	mayBeUnused := OnlyTooFar(nics) && !l.gdr.anyStaged // each GPU of a healthy node is far from most NICs
+	othersHaveIt := l.Paths()[record.HostsWithoutGPUDirect] != ""
+	switch {
+	case len(nics) == 0, requested, mayBeUnused, l.gdr.HasOnlySoftware():
+		return ""
+	case hardware.GPUOf(l.GPU).IsModule(), othersHaveIt:
+		return record.Needed
+	}
+	return record.ByDesign
+}
+
+// SetGPUDirectVerdict gives a finding that NCCL disabled GPUDirect RDMA the State of the log's warning, and the verdict for that.
+func SetGPUDirectVerdict(f *record.Finding, state string) {
+	if f.Verdict, f.State = record.Warn, state; state == record.Needed {
+		f.Verdict = record.Fail
+	}
 }
 
 // shownWarnings returns the distinct warnings that skip does not exclude, and the number that it leaves out.

@@ -69,6 +69,9 @@ func (j *Job) CheckGPUDirect(s section.Section) []record.Finding {
 		return nil
 	}
 	out := judge.GPUDirectRDMA(d)
+	if len(disabled) > 0 && out[0].Verdict != record.Pass {
+		nccllog.SetGPUDirectVerdict(&out[0], j.GPUDirectState)
+	}
 	if nccl.RDMA && !d.Used {
 		out[0].Evidence = append(out[0].Evidence,
 			record.Evidence{From: "NCCL", Value: "uses RDMA, but only GDRDMA in its channel lines would prove GPUDirect"})
