@@ -123,7 +123,7 @@ func TestAccept(t *testing.T) {
 				first.SetAvailableMemory(plentyMiB)
 				second.SetAvailableMemory(plentyMiB)
 			}
-			join := start(t, first, second)
+			join := start(t, withPacedNCCL(first, second)...)
 			dir := t.TempDir()
 			found, said := runAcceptance(t, dir, p.Profile, testLimits, join)
 			// Each learned limit finds its result. The rates of the fakes depend on the scheduler, so checkLearnedLimits judges rates.

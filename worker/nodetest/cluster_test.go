@@ -19,6 +19,15 @@ import (
 // start starts a worker on each machine, all on loopback, and returns the flags that join them.
 func start(t *testing.T, ms ...*Machine) []string { return startWith(t, nil, ms...) }
 
+// withPacedNCCL gives the fake NCCL of each machine a rate between machines. An acceptance compares NCCL's pairs with each other,
+// so the load on the CPUs must not set their speed. The rate suits only small messages, and the timing model needs none.
+func withPacedNCCL(ms ...*Machine) []*Machine {
+	for _, m := range ms {
+		m.CUDA = append(m.CUDA, "FAKENCCL_MBPS=8")
+	}
+	return ms
+}
+
 // startWith is like start, with extra flags for each worker.
 func startWith(t *testing.T, flags []string, ms ...*Machine) []string {
 	t.Helper()

@@ -25,7 +25,8 @@ func TestAcceptFieldPlatforms(t *testing.T) {
 			if first.WithoutNCCL {
 				limits = limitsWithoutNCCL()
 			}
-			join, dir := startWith(t, []string{"--ranks", strconv.Itoa(min(2, len(first.gpus)))}, first, second), t.TempDir()
+			ranks := []string{"--ranks", strconv.Itoa(min(2, len(first.gpus)))}
+			join, dir := startWith(t, ranks, withPacedNCCL(first, second)...), t.TempDir()
 			if err := os.WriteFile(dir+"/own.yaml", []byte("name: own\n"+limits), 0o600); err != nil {
 				t.Fatal(err)
 			}

@@ -72,7 +72,7 @@ func TestLinksOfAPort(t *testing.T) {
 // Every command loads both members of a bond, and has their sum as its limit. A profile counts each member.
 func TestBonds(t *testing.T) {
 	t.Parallel()
-	join := start(t, New(&bondedH800, 1), New(&bondedH800, 2))
+	join := start(t, withPacedNCCL(New(&bondedH800, 1), New(&bondedH800, 2))...)
 	for command, qps := range map[string]int{
 		"link --test write_bw --bytes 8K -D 2ms": 8, "link --test write_bw --bytes 8K -D 2ms -q 1": 1, "pairs --time 2ms --bytes 8K": 8, shortRun: 8,
 	} {

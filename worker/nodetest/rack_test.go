@@ -20,7 +20,7 @@ func TestAcceptTestsTheNetworkOfARack(t *testing.T) {
 			if testing.Short() && want != 0 {
 				t.Skip("takes seconds")
 			}
-			trays := []*Machine{New(&gb200, 1), New(&gb200, 2)}
+			trays := withPacedNCCL(New(&gb200, 1), New(&gb200, 2))
 			for _, m := range trays {
 				m.CUDA = append(m.CUDA, network)
 			}

@@ -62,10 +62,7 @@ func (r siteReport) expect(t *testing.T, status accept.Status, want ...string) {
 
 // newUntidySite returns a site of three nodes, and the addresses in its host file.
 func newUntidySite(t *testing.T, p *Platform) (s *site, hosts []string) {
-	machines := []*Machine{New(p, 1), New(p, 2), New(p, 3)}
-	for _, m := range machines {
-		m.CUDA = append(m.CUDA, "FAKENCCL_MBPS=8") // NCCL's pairs are compared with each other, so scheduling must not set their speed
-	}
+	machines := withPacedNCCL(New(p, 1), New(p, 2), New(p, 3))
 	s, hosts = newSite(t, built, machines...), []string{"10.1.0.2", "10.1.0.3", "10.1.0.1"}
 	s.write("hosts", strings.Join(hosts, "\n")+"\n")
 	return s, hosts
