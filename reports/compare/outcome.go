@@ -118,7 +118,7 @@ func (o outcome) evidenceText() string {
 		parts = append(parts, measuredText(o.launches))
 	}
 	if o.predicted {
-		parts = append(parts, "predicted")
+		parts = append(parts, "a plan has no launches to test") // some of its cells may have been measured
 	}
 	return strings.Join(parts, ", ")
 }
