@@ -43,7 +43,8 @@ func TestOneNodeMeasuresItsGroupOnce(t *testing.T) {
 		if status != exitOK || !strings.Contains(screen, "intra") || strings.Contains(screen+report, "global") {
 			t.Errorf("%s: status %d; expected only the scope intra:\n%s\n%s", flags, status, screen, report)
 		}
-		if csv, _, _ := clitest.Run(t, "report", "--format", "csv", path); !strings.Contains(csv, ",intra,") || !strings.Contains(csv, ",global,") {
+		csv, _, _ := clitest.Run(t, "report", "--format", "csv", path)
+		if !strings.Contains(csv, ",intra,") || !strings.Contains(csv, ",global,") {
 			t.Errorf("%s: expected both scopes:\n%s", flags, csv)
 		}
 		onlyGlobal := sliceutil.Filter(results, func(r record.Result) bool { return r.Scope == record.GlobalScope })

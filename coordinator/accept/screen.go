@@ -44,6 +44,7 @@ type screenBuilder struct {
 	Screen
 	closing conclusion.Conclusion
 	fixes   map[string]bool // those of the causes, which the next step does not repeat
+	remedy  string          // of the next step
 }
 
 // newScreen returns the causes, what is unknown, the verdict and the next step.
@@ -53,6 +54,7 @@ func (r *Report) newScreen() *Screen {
 		Verdict: r.Verdict, Nodes: r.Conclusion.Nodes, Status: r.statusText(), Data: r.Conclusion.Data, Note: r.Conclusion.Note,
 		Unjudged: r.advice.unjudged,
 	}
+	s.remedy = r.advice.remedy
 	if !r.advice.isListed {
 		s.closing.Behind = r.Conclusion.Behind
 	}
@@ -244,7 +246,8 @@ func (s *screenBuilder) addDriverMessages(nodes []NodeReport) {
 	s.addChecks(record.NA, found)
 }
 
-// addUnknowns adds what could not be checked or measured: for tests, the first finding of each id.
+// addUnknowns adds what could not be checked or measured: for tests, the first finding of each id. What keeps the
+// tests on NCCL from running gets its fix, unless another line gives that.
 func (s *screenBuilder) addUnknowns(unknown []record.Finding) {
 	var ids []string
 	tests, checks := map[string][]conclusion.FindingGroup{}, map[string][]string{}
@@ -265,7 +268,11 @@ func (s *screenBuilder) addUnknowns(unknown []record.Finding) {
 		if more := len(tests[id]) - 1; more > 0 {
 			text += fmt.Sprintf("; and %d more in the report", more)
 		}
-		s.entry(record.Unknown, text)
+		e := Entry{Verdict: record.Unknown, Text: text}
+		if isStated := g.Remedy == s.remedy || s.fixes[g.Remedy] || strings.Contains(text, g.Remedy); id == findingid.NCCL && !isStated {
+			e.Fix = g.Remedy
+		}
+		s.Entries = append(s.Entries, e)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"busbw/coordinator/accept"
 	"busbw/coordinator/bench"
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
@@ -123,7 +122,7 @@ func (a *acceptRun) announce() {
 		a.warnIfTooLarge(soakSize{records: 4, rankBytes: ranks * (pairPortBytes + 2*rankTimeBytes), each: a.opts.Time}, 0, a.opts.Soak)
 	}
 	if len(a.members) == 1 {
-		fmt.Fprintf(a.Errs, "busbw: note: %s; for those, --join several workers, and name this node with --only\n", accept.AloneText)
+		fmt.Fprintln(a.Errs, "busbw: note: to test its network too, --join several workers, and name this node with --only")
 	}
 }
 

@@ -148,6 +148,8 @@ func (a *acceptRun) obstacle(m cluster.Member, p dataPath) (why, remedy string) 
 	return obstacleOf(can, p, a.opts.Memory, a.ncclVersion)
 }
 
+const installNCCL = "install NCCL, activate its Python environment, or add the directory of libnccl.so.2 to the worker's LD_LIBRARY_PATH"
+
 // obstacleOf is obstacle for a node's abilities. memory is the value of --memory, and ncclVersion that of the other nodes.
 func obstacleOf(can bench.Abilities, p dataPath, memory, ncclVersion string) (why, remedy string) {
 	switch {
@@ -160,7 +162,8 @@ func obstacleOf(can bench.Abilities, p dataPath, memory, ncclVersion string) (wh
 		return "it has more ranks than GPUs", "use one rank per GPU (--ranks)"
 	case !p.usesNCCL():
 	case can.NoNCCL != "":
-		return can.NoNCCL, "install NCCL, activate its Python environment, or add the directory of libnccl.so.2 to the worker's LD_LIBRARY_PATH"
+		why, remedy, _ = strings.Cut(can.NoNCCL, "; ") // the loader's error may have its own advice
+		return why, cmp.Or(remedy, installNCCL)
 	case can.NCCL != ncclVersion:
 		return fmt.Sprintf("it has NCCL %s, and others have %s", can.NCCL, ncclVersion), "install the same NCCL on all nodes"
 	}
@@ -183,7 +186,7 @@ func (a *acceptRun) reportObstacles(members []cluster.Member) {
 	if !expected {
 		return
 	}
-	var hosts []string
+	hosts := map[string][]string{} // by the tests that they lack
 	for _, m := range members {
 		f := record.Finding{ID: findingid.NCCL, Verdict: record.Unknown, Node: m.Host,
 			Subject: "tests in GPU memory and on NCCL", Want: "a measurement"}
@@ -198,18 +201,11 @@ func (a *acceptRun) reportObstacles(members []cluster.Member) {
 		if f.Got == "" {
 			continue
 		}
-		if len(hosts) == 0 {
-			text := f.Got
-			if text != a.abilities[m.ID].NoNCCL { // the loader's error has its own advice
-				text = strings.TrimSuffix(text, ": "+f.Remedy) + "; " + f.Remedy
-			}
-			fmt.Fprintf(a.Errs, "busbw: warning: no %s on %s: %s\n", f.Subject, m.Host, text)
-		}
-		hosts = append(hosts, m.Host)
+		hosts[f.Subject] = append(hosts[f.Subject], m.Host)
 		a.input.Findings = append(a.input.Findings, f)
 	}
-	if len(hosts) > 1 {
-		fmt.Fprintf(a.Errs, "busbw: warning: tests are also left out on %s\n", textfmt.Some(hosts[1:]))
+	for _, tests := range slices.Sorted(maps.Keys(hosts)) {
+		fmt.Fprintf(a.Errs, "busbw: warning: no %s on %s; the result will say why, also after Ctrl-C\n", tests, textfmt.Hostlist(hosts[tests]))
 	}
 }
 

@@ -23,9 +23,6 @@ func obstacleOfError(err error) Obstacle {
 func (c *chooser) obstacle(try candidate) Obstacle {
 	for i, can := range c.abilities {
 		if why, remedy := obstacleOf(can, try.path, try.req.Memory, c.abilities[0].NCCL); why != "" {
-			if cause, advice, ok := strings.Cut(why, "; "); ok && why == can.NoNCCL { // the loader's error has its own advice
-				why, remedy = cause, advice
-			}
 			return Obstacle{Why: c.nodes[i].Host + ": " + strings.TrimSuffix(why, ": "+remedy), Remedy: remedy}
 		}
 	}
