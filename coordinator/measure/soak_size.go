@@ -10,7 +10,7 @@ import (
 
 // Memory that the records of a soak take when they are read, in bytes. A test compares the estimate with a file.
 const (
-	soakRecordBytes = 1540
+	soakRecordBytes = 1556
 	pairPortBytes   = 28 // per port and round: half a pair, and a time for each direction
 	rankTimeBytes   = 8
 
