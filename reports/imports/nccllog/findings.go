@@ -145,7 +145,7 @@ func (l *Log) stateWithoutGPUDirect() string {
 	nics := l.gdr.Disabled()
 	_, requested := l.requested(findingid.GPUDirect)
 	mayBeUnused := OnlyTooFar(nics) && !l.gdr.anyStaged // each GPU of a healthy node is far from most NICs
-	othersHaveIt := l.Paths()[record.HostsWithoutGPUDirect] != ""
+	othersHaveIt := l.Paths()[record.HostsWithoutGPUDirect] != "" || l.gdr.hasDirectHost()
 	switch {
 	case len(nics) == 0, requested, mayBeUnused, l.gdr.HasOnlySoftware():
 		return ""

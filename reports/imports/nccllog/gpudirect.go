@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -130,6 +131,11 @@ func (g *GPUDirect) AllDirect() bool {
 		}
 	}
 	return len(g.allDirect) > 0
+}
+
+// hasDirectHost reports whether all network channels of some host use GPUDirect RDMA.
+func (g *GPUDirect) hasDirectHost() bool {
+	return slices.Contains(slices.Collect(maps.Values(g.allDirect)), true)
 }
 
 // OnlyTooFar reports whether distance is the only reason for which NCCL disabled it.
