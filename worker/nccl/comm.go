@@ -59,7 +59,7 @@ func Open(path string) (Library, error) {
 func openFromPython() (Library, error) {
 	paths := pyenv.Libraries()
 	if len(paths) == 0 {
-		return Library{}, fmt.Errorf("%w: neither %s nor %s is on the library path, in pip or in conda; install it "+
+		return Library{}, fmt.Errorf("%w: neither %s nor %s is on the library path, in pip or in conda; install NCCL "+
 			"(pip install nvidia-nccl-cu12), activate its Python environment, or add its directory to LD_LIBRARY_PATH before the worker starts",
 			ErrAbsent, libraries[0], libraries[1])
 	}
