@@ -185,7 +185,7 @@ func TestStatusOfAnIncompleteAcceptance(t *testing.T) {
 func TestInterruptedPairsNeedNoLongerTests(t *testing.T) {
 	in := passingNodes(2)
 	in.Stages, in.Table, in.Pairs = []Stage{{Name: pairsStage, Why: "interrupted"}}, &pairs.Table{Nodes: in.Nodes}, &pairs.Report{}
-	in.Pairs.Unfinished()
+	in.Pairs.Unfinished(in.Table)
 	c := Judge(in).Conclusion
 	if !strings.Contains(c.Behind, "interrupted") || !strings.HasPrefix(c.Next, "busbw accept") || strings.Contains(c.Next, "--time") {
 		t.Errorf("findings %q, next %q; want the interrupt, and the same command", c.Behind, c.Next)

@@ -47,6 +47,7 @@ type blockRun struct {
 	status   *status
 	expected int             // number of measurements
 	results  []record.Result // of this launch
+	settled  int             // the results of the input before this index need no repeat
 }
 
 // launchBlocks runs do on a launch of at least minNodes members, and returns those that are left.
@@ -62,15 +63,37 @@ func (a *acceptRun) launchBlocks(
 	}
 	return a.launchDroppingFailed(ctx, members, minNodes, req, func(ctx context.Context, s *bench.Bench) error {
 		b := a.newBlockRun(s, path, req)
-		defer b.status.Clear()
-		return do(ctx, b)
+		err := do(ctx, b)
+		b.status.Clear()
+		if err != nil {
+			b.dropUnconfirmed()
+		}
+		return err
 	})
+}
+
+// settle notes that the results so far have had their repeats.
+func (b *blockRun) settle() { b.settled = len(b.input.Results) }
+
+// dropUnconfirmed keeps the last results of a launch from being judged, if one is slow and the launch ended before its repeats. The
+// stage is incomplete then, unless another launch measures them again.
+func (b *blockRun) dropUnconfirmed() {
+	last := b.input
+	last.Results = slices.Clone(b.input.Results[b.settled:])
+	if !accept.MayBeDisturbed(last) && !slices.ContainsFunc(accept.JudgeBlocks(last), missesLimit) {
+		return
+	}
+	needsNoRepeat := func(r record.Result) bool {
+		return r.HasWrongData() || r.Scope == record.IntraScope && !accept.DependsOnCPUs(r.InGPU(), r.Bytes)
+	}
+	b.input.Results = append(b.input.Results[:b.settled], sliceutil.Filter(last.Results, needsNoRepeat)...)
+	fmt.Fprintln(b.Errs, "a slow collective is not judged, because the launch ended before it was repeated")
 }
 
 func (a *acceptRun) newBlockRun(s *bench.Bench, path dataPath, req *bench.Request) *blockRun {
 	hosts := launch.Hosts(s.Nodes)
 	return &blockRun{acceptRun: a, bench: s, path: path, req: req, hosts: hosts, order: a.newNodeOrder(hosts),
-		status: newStatus(a.Errs, "collectives "+path.String())}
+		status: newStatus(a.Errs, "collectives "+path.String()), settled: len(a.input.Results)}
 }
 
 var errBudgetUsed = errors.New("the time budget ran out before all collectives were measured (--budget)")
@@ -148,7 +171,7 @@ func (b *blockRun) measureInNodes(ctx context.Context, tests []profile.Collectiv
 		if err := b.measure(ctx, p.layouts, p.cases); err != nil {
 			return err
 		}
-		if err := b.confirmInNodes(ctx, p); err != nil && !errors.Is(err, errBudgetUsed) { // a slow result then stands
+		if err := b.confirmInNodes(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -169,6 +192,7 @@ func (b *blockRun) confirmInNodes(ctx context.Context, p *blockPlan) error {
 			return err
 		}
 	}
+	b.settle()
 	return nil
 }
 
@@ -307,19 +331,16 @@ func (b *blockRun) confirm(ctx context.Context, layouts []layout, cases []blockC
 			b.steadiness.inDoubt = true
 		}
 	}
+	b.settle()
 	return nil
 }
 
-// confirmOnAll repeats the collectives over all nodes if one misses its limit. If the budget runs out, the miss stands.
+// confirmOnAll repeats the collectives over all nodes if one misses its limit.
 func (b *blockRun) confirmOnAll(ctx context.Context, p *blockPlan) error {
-	if failed, _ := b.misses(slices.Concat(p.layouts...), missesLimit); len(failed) == 0 {
-		return nil
+	if failed, _ := b.misses(slices.Concat(p.layouts...), missesLimit); len(failed) > 0 {
+		b.waitOutBurst(ctx)
 	}
-	b.waitOutBurst(ctx)
-	if err := b.confirm(ctx, p.layouts, p.cases); !errors.Is(err, errBudgetUsed) {
-		return err
-	}
-	return nil
+	return b.confirm(ctx, p.layouts, p.cases)
 }
 
 // sortOut returns the slow blocks, the nodes of the others, and the nodes that were only in the former.

@@ -112,6 +112,19 @@ func (a *acceptRun) launchNetwork(ctx context.Context, members []cluster.Member,
 
 // measureBlocksAndRacks measures blocks of two trays, and then each rack without the trays that fail.
 func (n *networkRun) measureBlocksAndRacks(ctx context.Context) error {
+	if err := n.measureTwoTrayBlocks(ctx); err != nil {
+		n.input.Network.Results = nil // slow trays have not had all their repeats
+		return err
+	}
+	peers := accept.TwoTrayBlocks(n.input)
+	racks := sliceutil.Map(n.order.domains, func(rack []int) []int {
+		return sliceutil.Filter(rack, func(tray int) bool { return !peers.Fails(n.hosts[tray]) })
+	})
+	racks = sliceutil.Filter(racks, func(rack []int) bool { return len(rack) > 2 })
+	return n.measureLayouts(ctx, cover(racks, len(n.hosts), false)...)
+}
+
+func (n *networkRun) measureTwoTrayBlocks(ctx context.Context) error {
 	racks := n.order.domains
 	layouts := cover(racks, 2, true)
 	var ends layout
@@ -132,15 +145,7 @@ func (n *networkRun) measureBlocksAndRacks(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := n.retestSlowTrays(ctx, slices.Concat(layouts...)); err != nil {
-		return err
-	}
-	peers := accept.TwoTrayBlocks(n.input)
-	racks = sliceutil.Map(racks, func(rack []int) []int {
-		return sliceutil.Filter(rack, func(tray int) bool { return !peers.Fails(n.hosts[tray]) })
-	})
-	racks = sliceutil.Filter(racks, func(rack []int) bool { return len(rack) > 2 })
-	return n.measureLayouts(ctx, cover(racks, len(n.hosts), false)...)
+	return n.retestSlowTrays(ctx, slices.Concat(layouts...))
 }
 
 // retestSlowTrays gives each tray that was slow in its blocks a fast partner of its rack. Blocks that run at once may share an

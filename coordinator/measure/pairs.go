@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/pairs"
 	"busbw/coordinator/profile"
 	"busbw/coordinator/settings"
+	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/record"
 )
@@ -192,7 +193,7 @@ func Pairs(ctx context.Context, s Setup, o PairOptions) (out PairResult, err err
 			err = l.dropSilentAtEnd(ctx)
 		}
 		if err != nil && p.report != nil {
-			p.report.Unfinished()
+			p.report.Unfinished(p.table)
 		}
 		if isRunnerError(err) && o.Engine != record.NCCLEngine {
 			err = fmt.Errorf("%w; the nodes may be on different fabrics or subnets (compare SM lid and GID prefix with ibv_devinfo -v), "+
@@ -265,6 +266,14 @@ func (p *pairRun) measure(ctx context.Context, members []cluster.Member) ([]clus
 		return members, UsageError{err}
 	}
 	p.req = req
+	members, err = p.repeatWhilePortsSlowDown(ctx, members)
+	if p.report != nil {
+		p.report.RequireConfirmations(p.table)
+	}
+	return members, err
+}
+
+func (p *pairRun) repeatWhilePortsSlowDown(ctx context.Context, members []cluster.Member) (_ []cluster.Member, err error) {
 	var slowed []string
 	for repeats := 0; ; repeats++ {
 		began := time.Now()
@@ -379,6 +388,9 @@ func (p *pairRun) runLaunch(ctx context.Context, b *bench.Bench) error {
 	}
 	var rerr error
 	p.table, p.report, p.pairResults, rerr = test.Refine(ctx, all)
+	if p.report != nil && len(p.report.Next) > 0 {
+		rerr = cmp.Or(rerr, p.addLastConfirmations(test.Leaf))
+	}
 	if rerr == nil && test.Deadline.After(p.deadline) { // a failed launch is excused as a whole
 		p.deadline = test.Deadline
 	}
@@ -425,21 +437,39 @@ func describeLongTest(r *record.Result) string {
 
 // judgePartial judges the results of a launch that ended early, if they include any pair.
 func (p *pairRun) judgePartial(all []record.Result, leaf []string) error {
-	t, notes, err := pairs.FromResults(all)
+	t, r, err := p.judge(all, leaf)
 	if errors.Is(err, pairs.ErrNoPairs) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	t.Leaf, p.pairResults = leaf, all
+	r.Unfinished(t)
+	p.table, p.report, p.pairResults = t, r, all
+	return nil
+}
+
+// addLastConfirmations judges again if the launch ended among the measurements that its report had proposed.
+func (p *pairRun) addLastConfirmations(leaf []string) error {
+	t, r, err := p.judge(p.pairResults, leaf)
+	if err == nil && len(t.Bandwidth) > len(p.table.Bandwidth) {
+		r.Notes = sliceutil.Distinct(slices.Concat(r.Notes, p.report.Notes))
+		p.table, p.report = t, r
+	}
+	return err
+}
+
+func (p *pairRun) judge(all []record.Result, leaf []string) (*pairs.Table, *pairs.Report, error) {
+	t, notes, err := pairs.FromResults(all)
+	if err != nil {
+		return nil, nil, err
+	}
+	t.Leaf = leaf
 	kind := pairs.KindOf(all)
 	r, err := pairs.Judge(t, p.limits(kind.Link, kind.Memory))
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	r.Unfinished()
 	r.Notes = append(r.Notes, notes...)
-	p.table, p.report = t, r
-	return nil
+	return t, r, nil
 }

@@ -271,7 +271,7 @@ func TestKnownOnset(t *testing.T) {
 	expectValues(t, "[] [n0]", slowed(naming(Port, record.Fail), twice), slowed(naming(Port, record.Warn), twice))
 	expectValues(t, "[n0] []", slowed(naming(Path, record.Fail), "0-1=100 0-2=50"), slowed(naming(Port, record.Warn), "0-1=100 0-2=50"))
 	r := Report{Cleared: []string{"n1"}, Culprits: []Culprit{{Kind: All}, {Kind: Port}, {Kind: Leaf}}}
-	r.Unfinished()
+	r.Unfinished(tableOf(twice))
 	expectValues(t, "[] 1 true", r.Good(), len(r.Culprits), r.Culprits[0].Kind == Port)
 }
 

@@ -82,7 +82,7 @@ func (r *Report) addLaterCulprit(c Culprit) {
 	isKnown := slices.ContainsFunc(r.Culprits, func(o Culprit) bool {
 		return c.isSamePart(o) && c.repeats(o) && !isWorse(c.Verdict, o.Verdict)
 	})
-	if isKnown || !c.established() {
+	if isKnown || !c.established() && !c.isUnconfirmed {
 		return
 	}
 	r.slowLater = true

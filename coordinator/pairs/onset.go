@@ -67,12 +67,6 @@ func (r *Report) SlowedMidway(t *Table) (nodes []string) {
 	return nodes
 }
 
-// Unfinished withdraws what only all rounds could show: that a node is healthy, and that every pair, or every pair of a leaf, is slow.
-func (r *Report) Unfinished() {
-	r.WithholdAll("the pair tests did not finish")
-	r.Culprits = slices.DeleteFunc(r.Culprits, func(c Culprit) bool { return c.Kind == All || c.Kind == Leaf })
-}
-
 // haveFailedTogether reports whether several of the nodes that slowed down fail. They may share an uplink, and have not met since.
 func (r *Report) haveFailedTogether(slowed []string) bool {
 	fails := func(node string) bool {

@@ -63,6 +63,8 @@ type Culprit struct {
 	likeOthers bool     // it misses the limit without standing out
 	wasFaster  bool     // see WasFaster
 	hasMate    bool     // see HasLeafMate
+
+	isUnconfirmed bool // see Report.RequireConfirmations
 }
 
 // Label returns the direction in which the culprit is slow in words, or "per pair" if the values have no direction.

@@ -118,6 +118,7 @@ func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTa
 	if err != nil {
 		return PairTable{}, err
 	}
+	stored.doubtUnconfirmed(judgedTable{t, r})
 	if note != "" {
 		r.Notes = append(r.Notes, note)
 	}
@@ -164,6 +165,18 @@ func storedPairRecords(records []record.Result) pairRecords {
 		}
 	}
 	return p
+}
+
+// doubtUnconfirmed withdraws from a report what the command had withdrawn, if it was cut short. Only busbw pairs and busbw accept
+// repeat slow tests.
+func (p pairRecords) doubtUnconfirmed(j judgedTable) {
+	switch {
+	case len(p.results) == 0 || p.results[0].Verb != record.PairsVerb && !isOfAcceptance(p.results[0]):
+	case p.ended != "":
+		j.report.Unfinished(j.table)
+	default:
+		j.report.RequireConfirmations(j.table)
+	}
 }
 
 // explain returns the diagnoses and the conclusion of a table.
