@@ -42,6 +42,7 @@ func (in *Input) missingTests(r *Report, faults []*fault) func(*NodeReport) []re
 				missing = append(missing, *u.of(n.Node))
 			}
 		}
+		missing = append(missing, in.slowSlotAlone(n)...)
 		switch hasPassedPairs := slices.ContainsFunc(n.Findings, isPassedPairTest); {
 		case in.isAlone() && !slices.ContainsFunc(n.Findings, hasStatedRate):
 			missing = append(missing, in.noReferenceAlone(n.Node))

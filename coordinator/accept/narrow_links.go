@@ -25,7 +25,7 @@ func (in *Input) withNarrowLinksJudged() []record.Finding {
 		}
 		slot, gbps := *f.Slot, in.fastestHostCopy(f.Node, f.Device)
 		slot.GTs = hardware.PCIeSpeed(gen)
-		if gbps == 0 || gbps > hardware.PCIeGbps(slot.GTs, slot.Lanes)*gbit {
+		if gbps == 0 || gbps > rawGBps(&slot) {
 			continue
 		}
 		f.Verdict, f.Slot, f.Remedy = record.Fail, &slot, narrowLinkRemedy

@@ -130,6 +130,8 @@ type Slot struct {
 	PCI   string  `json:"pci,omitempty"` // address of the device: "0000:3b:00.0"
 	// CPULimited means that the link has all its lanes, and that no root port of the machine is faster. No slot would help.
 	CPULimited bool `json:"cpu_limited,omitempty"`
+	// CardShare is the fraction of a GPU's own rate for which its slot is built. It is absent unless the slot is the slower.
+	CardShare float64 `json:"card_share,omitempty"`
 }
 
 // Evidence is a value and its source.

@@ -47,9 +47,10 @@ func nameSlotLimit(f *record.Finding, d PCI, slot record.Slot) {
 	usable, own := rawGbps(slot)*hardware.PCIeEfficiency, hardware.PCIeGbps(d.MaxSpeed, d.MaxWidth)
 	switch {
 	case d.Kind == GPU && rawGbps(slot) < own:
+		slot.CardShare = rawGbps(slot) / own
 		f.Got, f.Slot = "its slot is built for "+formatLink(slot.GTs, slot.Lanes), &slot
 		f.Want = "the card's " + formatLink(d.MaxSpeed, d.MaxWidth)
-		cost := fmt.Sprintf("copies reach about %.1f GB/s, %.0f %% of what the card can do", usable/8, 100*rawGbps(slot)/own)
+		cost := fmt.Sprintf("copies reach about %.1f GB/s, %.0f %% of what the card can do", usable/8, 100*slot.CardShare)
 		warnByDesign(f, cost, "for more, move the card to a faster slot, or check the slot's speed and bifurcation in the BIOS")
 	case d.Kind == NIC && rawGbps(slot) < d.CardGbps:
 		f.Got = "its ports share one slot of " + formatLink(slot.GTs, slot.Lanes)
