@@ -156,6 +156,9 @@ func (f *sweepFlags) run(cmd *cobra.Command, args []string) error {
 		return usageError{fmt.Errorf("--margin %q: %w", f.margin, err)}
 	}
 	f.Margin = margin
+	if f.isBareOnOneGPU(cmd.Context(), cmd.Flags()) { // no variant would help
+		return errOneGPU
+	}
 	if err := f.plan(cmd.Flags()); err != nil {
 		return usageError{err}
 	}
@@ -173,6 +176,11 @@ func (f *sweepFlags) run(cmd *cobra.Command, args []string) error {
 	return f.show(cmd.OutOrStdout(), cmd.ErrOrStderr(), got, margin, end)
 }
 
+func (f *sweepFlags) namesVariants() bool {
+	hasValues := func(a settings.Axis) bool { return a.Values != nil }
+	return f.matrix != "" || f.env != nil || f.files != nil || slices.ContainsFunc(f.axes[:], hasValues)
+}
+
 // loadResumed restores the manifest and flags of the sweep to resume.
 func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 	kept, err := measure.ReadManifest(f.resume)
@@ -187,8 +195,7 @@ func (f *sweepFlags) loadResumed(fl *pflag.FlagSet) error {
 	switch {
 	case f.Dir != "" && f.Dir != f.resume:
 		return usageError{errors.New("--resume writes to the directory that it reads: omit --output")}
-	case f.matrix != "" || f.env != nil || f.files != nil ||
-		slices.ContainsFunc(f.axes[:], func(a settings.Axis) bool { return a.Values != nil }):
+	case f.namesVariants():
 		return usageError{errors.New("--resume keeps the sweep's variants: omit --matrix, --env and --file, --library, --register and --graphs")}
 	}
 	if err := restoreFlags(kept, fl); err != nil {

@@ -69,6 +69,11 @@ func (f *sweepFlags) nativeOnlyFlag(fl *pflag.FlagSet) string {
 var errOneGPU = errors.New("a sweep needs at least two GPUs, and this machine has one: name more nodes with --ssh or --join, " +
 	"or try it in host memory with --memory host; busbw accept tests this GPU")
 
+// isBareOnOneGPU reports whether a new sweep names neither variants nor ranks, on a machine with one GPU.
+func (f *sweepFlags) isBareOnOneGPU(ctx context.Context, fl *pflag.FlagSet) bool {
+	return !f.Resume && !f.namesVariants() && f.workload == nil && !f.namesCollective(fl, &f.placeFlags) && countGPUs(ctx) == 1
+}
+
 // fitLocal gives each GPU of this machine a rank, unless the user has chosen the ranks.
 func (f *sweepFlags) fitLocal(ctx context.Context, fl *pflag.FlagSet) error {
 	if hasStoredRanks := f.Resume && !f.cluster.onlyTask; hasStoredRanks {

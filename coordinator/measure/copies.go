@@ -15,6 +15,7 @@ func Copies(ctx context.Context, s Setup, each time.Duration) (results []record.
 	if err != nil {
 		return nil, err
 	}
+	req.Memory = bench.MemoryAuto // a launch that opens the GPU warns of other jobs on it
 	d := deviceRun{bytes: loopbackBytes, time: each}
 	err = s.withCluster(ctx, NewID(), func(l *launcher) error {
 		_, err := l.launchDroppingFailed(ctx, l.members, 1, req, func(ctx context.Context, b *bench.Bench) (err error) {

@@ -1,8 +1,11 @@
 package nodetest
 
 import (
+	"fmt"
 	"os"
+	"path"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -73,6 +76,50 @@ func TestOneMachineGetsAVerdict(t *testing.T) {
 	}
 }
 
+// A slot that gives a card a quarter of its rate or less leaves one machine unverified, until a profile says that it is intended.
+func TestSlowSlotOfOneMachine(t *testing.T) {
+	for _, c := range []struct {
+		name, speed, lanes string
+		gbps               int // of the copies
+		isSlow             bool
+	}{
+		{"an older board", "8.0", "16", 13, false},
+		{"half of the lanes", "16.0", "8", 13, false},
+		{"a quarter of the lanes", "16.0", "4", 6, true},
+		{"behind an older chipset", "8.0", "4", 3, true},
+		{"made up by a hypervisor", "8.0", "4", 26, false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			m := smallMachine("laptop", 1, fmt.Sprint("FAKECUDA_GBPS=", c.gbps))
+			card := m.PCI(m.gpus[0])
+			link := map[string]string{"current_link_speed": c.speed + " GT/s PCIe", "current_link_width": c.lanes}
+			m.putAll(card, link)
+			link["max_link_speed"], link["max_link_width"] = link["current_link_speed"], c.lanes
+			m.putAll(path.Dir(card), link)
+			u, line := newUser(t, m), "busbw accept --time 1us --watch 0"
+			if !c.isSlow {
+				u.enter(line, 0)
+				return
+			}
+			out := oneLine(u.enter(line+" --output out", 3))
+			status, _ := os.ReadFile(filepath.Join(u.dir, "out", "node_status.txt"))
+			step := regexp.MustCompile(`write (\{.*?\}\}) to (\S+), and add (--profile \S+yaml)`).FindStringSubmatch(out)
+			if !strings.HasPrefix(string(status), "unverified ") || step == nil {
+				t.Fatalf("%s, with the step %q", status, step)
+			}
+			u.enter(fmt.Sprintf("echo '%s' > %s; %s %s", step[1], step[2], line, step[3]), 0)
+		})
+	}
+}
+
+func TestRunOnOneGPUWarnsOfAnotherJob(t *testing.T) {
+	t.Parallel()
+	m := smallMachine("laptop", 1)
+	m.NVML = append(m.NVML, "pid=4711")
+	expectAll(t, newUser(t, m).enter("busbw run", 0), "busbw: warning:", "in use")
+}
+
 // A plain run on one GPU shows its copies, and leads to its acceptance. Flags that name a collective still get one.
 func TestOneGPUHasNoCollective(t *testing.T) {
 	t.Parallel()
@@ -83,6 +130,7 @@ func TestOneGPUHasNoCollective(t *testing.T) {
 		t.Errorf("next is %q", next)
 	}
 	u.enter("busbw sweep --env NCCL_PROTO=LL,Simple", 1)
+	expectAll(t, u.enter("busbw sweep", 1), "at least two GPUs")
 	u.enter("busbw accept --min 1", 2)
 	expectAll(t, u.enter("busbw run --op broadcast --sizes 8 -n 1 -w 0", 0), "2 workers with 2 ranks")
 }
