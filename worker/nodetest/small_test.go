@@ -19,6 +19,7 @@ type user struct {
 	*testing.T
 	machine *Machine
 	dir     string
+	program string // the directory of busbw
 }
 
 // smallMachine returns a machine with more lines in its fakecuda.conf. Its GPUs have 64 MiB.
@@ -28,18 +29,18 @@ func smallMachine(name string, n int, cuda ...string) *Machine {
 	return m
 }
 
-func newUser(t *testing.T, m *Machine) user { return user{t, m, install(t, m)} }
+func newUser(t *testing.T, m *Machine) user { return user{t, m, install(t, m), built} }
 
-// enter runs a command line in a shell, and returns its output.
-func (u user) enter(line string, wantStatus int) string {
+// enter runs a command line in a shell, and returns its output. It must end with one of the statuses.
+func (u user) enter(line string, statuses ...int) string {
 	u.Helper()
-	cmd := Command(u.dir, u.machine, "/bin/sh", "-c", "PATH="+built+":$PATH; "+line)
+	cmd := Command(u.dir, u.machine, "/bin/sh", "-c", "PATH="+u.program+":$PATH; "+line)
 	var out bytes.Buffer
 	cmd.Dir, cmd.Stdout, cmd.Stderr = u.dir, &out, &out
 	err := cmd.Run()
 	u.Logf("$ %s\n%s", line, &out)
-	if cmd.ProcessState.ExitCode() != wantStatus {
-		u.Errorf("%s: %v, expected exit status %d", line, err, wantStatus)
+	if !slices.Contains(statuses, cmd.ProcessState.ExitCode()) {
+		u.Errorf("%s: %v, expected an exit status of %v", line, err, statuses)
 	}
 	return out.String()
 }
@@ -64,8 +65,14 @@ func nextCommand(out string) string {
 // follow enters a command and each next command that busbw prints. All must succeed, and none may come twice.
 func (u user) follow(line string) {
 	u.Helper()
+	u.followWith(line, func(line string) string { return u.enter(shortened(line), 0) })
+}
+
+// followWith is follow with another way to enter a line.
+func (u user) followWith(line string, enter func(line string) (out string)) {
+	u.Helper()
 	const maxSteps = 5
-	for entered := []string(nil); line != ""; line = nextCommand(u.enter(shortened(line), 0)) {
+	for entered := []string(nil); line != ""; line = nextCommand(enter(line)) {
 		if slices.Contains(entered, line) || len(entered) == maxSteps {
 			u.Errorf("the advice leads from %q to %q", entered, line)
 			return
