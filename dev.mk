@@ -68,7 +68,7 @@ test-no-namespaces: needs-test ## ci-user where user namespaces are denied, and 
 # Each part also runs alone. PARTS=… selects some, with the same table at the end.
 PARTS := race nocgo test-no-namespaces test-histories-more test-deliveries faults test-ssh-outages test-releases \
   test-long-rest test-e2e-rest test-large-watch test-large-soak test-large-accept \
-  test-limits test-auto-profile test-nodes-rest test-selftest test-recordings test-defaults-accept test-defaults-data \
+  test-limits test-auto-profile test-nodes-rest test-next-steps test-selftest test-recordings test-defaults-accept test-defaults-data \
   test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
   test-packages test-image test-dockerfile arm64 test-slurm test-torchrun test-kubernetes test-kubelet page
 .PHONY: test-release
@@ -280,7 +280,11 @@ test-auto-profile: ## the same against the profile auto (root)
 	$(ALL_PLATFORMS) -run '^TestAutoProfile$$'
 
 test-nodes-rest: ## the other tests of whole machines, on every platform (root)
-	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|$(CI_NODES)'
+	$(ALL_PLATFORMS) -skip '^TestShippedLimits$$|^TestAutoProfile$$|Selftest|^TestNextStepsEndOnLarge|$(CI_NODES)'
+
+.PHONY: test-next-steps
+test-next-steps: ## no next step leads back to itself, on one node of each large platform (root)
+	$(ALL_PLATFORMS) -run '^TestNextStepsEndOnLarge'
 
 # The modelled run takes over a minute of CPU for a small size, because it has thousands of iterations.
 .PHONY: test-defaults test-defaults-accept test-defaults-data test-defaults-small

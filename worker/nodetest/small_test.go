@@ -176,6 +176,9 @@ func TestSmallClustersWorkByDefault(t *testing.T) {
 				for i, p := range platforms {
 					machines = append(machines, smallMachine(p, i+1, memory))
 				}
+				if !*defaults { // the default sizes would take hours at that rate
+					withPacedNCCL(machines...)
+				}
 				join := fmt.Sprintf(" %s --nodes %d", strings.Join(start(t, machines...), " "), len(machines))
 				smaller := slices.Index(platforms, "ethernet-1")
 				for _, line := range lines {
@@ -195,7 +198,7 @@ func TestSmallClustersWorkByDefault(t *testing.T) {
 // NCCL does not mix RDMA and sockets. The fix names the setting with which both nodes are tested over TCP.
 func TestSmallServerBesideOneWithoutRDMA(t *testing.T) {
 	t.Parallel()
-	join := strings.Join(start(t, smallMachine("lab-server", 1), smallMachine("ethernet-2", 2)), " ")
+	join := strings.Join(start(t, withPacedNCCL(smallMachine("lab-server", 1), smallMachine("ethernet-2", 2))...), " ")
 	u, accept := newUser(t, smallMachine("laptop", 9)), "busbw accept --min 0.00001 --min-both 0.00001 --nodes 2 "+join
 	out := u.enter(shortened(accept), 3)
 	expectAll(t, out, "NCCL_IB_DISABLE=1")
