@@ -275,6 +275,47 @@ func TestManyNodesWithoutToolOutput(t *testing.T) {
 	}
 }
 
+// Operators collect a directory for each node. Each case changes one of four.
+func TestDirectoriesOfNodes(t *testing.T) {
+	t.Parallel()
+	log, ports := mixedKinds()[0].healthy, portOutput("Active", "LinkUp")
+	wrongLog := strings.Replace(log("vega"), "values : 0 OK", "values : 5 FAILED", 1)
+	const notRun = "vega: bash: ibstat: command not found\npdsh@head: vega: ssh exited with exit code 127\n"
+	type files = map[string]string
+	for name, c := range map[string]struct {
+		files         files
+		report, check int
+		status        string // part of the report's line
+	}{
+		"healthy":         {files{"vega/nccl.log": log("vega"), "vega/ibstat.txt": ports}, exitOK, exitOK, "passed: castor, pollux, rigel, vega"},
+		"wrong data":      {files{"vega/nccl.log": wrongLog, "vega/ibstat.txt": ports}, exitFound, exitFail, "unverified: vega"},
+		"a crash":         {files{"vega/nccl.log": "Test CUDA failure a.cu:1 'x'\n", "vega/ibstat.txt": ports}, exitFound, -1, "unverified: vega"},
+		"no log":          {files{"vega/ibstat.txt": ports}, exitFail, exitOK, "unverified: vega"},
+		"no tool output":  {files{"vega/nccl.log": log("vega")}, exitFail, exitFail, "unverified: vega"},
+		"nothing":         {files{"vega/.keep": ""}, exitFail, exitFail, ""},
+		"no command":      {files{"ibstat.err": notRun}, exitFail, exitFail, ""},
+		"empty archive":   {files{"vega.tar.gz": ""}, exitFail, exitFail, ""},
+		"another archive": {files{"rigel.tar": tarOf(t, "rigel/ibstat.txt", portOutput("Down", "Polling"))}, exitFail, exitFail, ""},
+		"its own archive": {files{"rigel/rigel.tar": tarOf(t, "rigel/ibstat.txt", ports)}, exitOK, exitOK, ""},
+		"empty stderr":    {files{"castor/stderr.txt": "", "pollux/stderr.txt": "", "rigel/stderr.txt": ""}, exitOK, exitOK, ""},
+	} {
+		m := &mixture{t: t, dir: t.TempDir()}
+		for _, node := range []string{"castor", "pollux", "rigel"} {
+			m.write(node+"/nccl.log", log(node))
+			m.write(node+"/ibstat.txt", ports)
+		}
+		for path, text := range c.files {
+			m.write(path, text)
+		}
+		if out, errs, status := runHere(t, "report "+m.dir); status != c.report || !strings.Contains(out, c.status) {
+			t.Errorf("%s: report has status %d, want %d and %q\n%s%s", name, status, c.report, c.status, closingLines(out), errs)
+		}
+		if out, errs, status := runHere(t, "check --from "+m.dir); status != c.check && (c.check >= 0 || status == exitOK) {
+			t.Errorf("%s: check has status %d, want %d\n%s%s", name, status, c.check, closingLines(out), errs)
+		}
+	}
+}
+
 func TestALogAndItsImportCountOnce(t *testing.T) {
 	t.Chdir(t.TempDir())
 	clitest.WriteFile(t, "new/a.log", allReduceLog(loggedH100, 480, ""))

@@ -60,6 +60,7 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 	nodes := r.evidenceOfMeasurements()
 	others.check.known = nodes.Known
 	if accepted := r.acceptanceToAmend(f.certificate != ""); accepted != nil && r.results != nil {
+		r.addFailedJobs(nodes)
 		return r, f.amend(errs, r, accepted, nodes, captures, verdict.OfInputs(parts, unread))
 	}
 	if f.certificate != "" {
@@ -74,12 +75,14 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 			unread = append(unread, err)
 		default:
 			r.checks = others.check.conclude(found)
-			nodes.Add(nil, r.checks.Statuses)
+			nodes.AddToolOutput(r.checks.Statuses)
 			parts = append(parts, r.checks.Conclusion)
 		}
 	}
 	r.end = verdict.OfInputs(parts, unread)
 	if r.checks != nil && len(parts) > 1 {
+		r.addFailedJobs(nodes)
+		nodes.MarkLacking(&r.end)
 		for _, a := range sliceutil.Pointers(set.Attachments.Accepted) {
 			nodes.Add(nil, accept.StatusesOf(a))
 		}
@@ -99,11 +102,17 @@ func (r *report) evidenceOfMeasurements() *verdict.NodeEvidence {
 		if checks := file.Text.Attachments.Checks(); len(checks) > 0 {
 			nodes.AddChecks(slices.Clone(checks), nodes.NodeOfFile(file.Path), nil)
 		}
+	}
+	return nodes
+}
+
+// addFailedJobs comes after the tool output, which may be all that names the node in a log's path.
+func (r *report) addFailedJobs(nodes *verdict.NodeEvidence) {
+	for _, file := range sliceutil.Pointers(r.set.Files) {
 		if why, hosts := file.Fault(); why != "" {
 			nodes.AddFailedJob(file.Path, why, hosts)
 		}
 	}
-	return nodes
 }
 
 // judgePairs judges the tables of the results and logs, which may be nil, and those of other programs.

@@ -8,6 +8,7 @@ import (
 	"busbw/coordinator/accept"
 	"busbw/coordinator/profile"
 	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/conclusion"
 	"busbw/reports/hardware/findingid"
 	"busbw/reports/imports"
@@ -21,13 +22,16 @@ type NodeEvidence struct {
 	Findings []record.Finding
 	Statuses []accept.NodeStatus
 
+	measured, checked []string // the nodes that results or tables name, and those with tool output
+
 	onlyNode string // of the only acceptance, if that has no other
 	fabric   conclusion.Conclusion
 }
 
 // NewNodeEvidence returns one that knows the nodes of some inputs.
 func NewNodeEvidence(loaded *imports.Loaded, tables []PairTable) *NodeEvidence {
-	e := &NodeEvidence{Known: knownNodes(loaded, tables)}
+	e := new(NodeEvidence)
+	e.Known, e.measured = knownNodes(loaded, tables)
 	if accepted := loaded.Attachments.Accepted; len(accepted) == 1 && len(accepted[0].Nodes) == 1 {
 		e.onlyNode = accepted[0].Nodes[0].Node
 	}
@@ -39,13 +43,15 @@ func (e *NodeEvidence) NodeOfFile(path string) string {
 	return cmp.Or(e.Known.InPath(path), e.onlyNode)
 }
 
-// knownNodes returns the nodes that acceptances, results and pair tables name. Tool output is matched with them.
-func knownNodes(loaded *imports.Loaded, tables []PairTable) nodename.Index {
-	known := nodename.NewIndex(nil)
+// knownNodes returns the nodes that acceptances, results and pair tables name. Tool output is matched with them. measured are
+// those of no acceptance.
+func knownNodes(loaded *imports.Loaded, tables []PairTable) (known nodename.Index, measured []string) {
+	known = nodename.NewIndex(nil)
 	add := func(names []string, hostNames map[string]string) {
 		for _, n := range nodename.Named(names, hostNames) {
 			if !known.Has(nodename.Node{Name: n.Name}) {
 				known.Add(n)
+				measured = append(measured, n.Name)
 			}
 		}
 	}
@@ -61,7 +67,7 @@ func knownNodes(loaded *imports.Loaded, tables []PairTable) nodename.Index {
 			add(e.Nodes, nil)
 		}
 	}
-	return known
+	return known, measured
 }
 
 func (e *NodeEvidence) nameOf(node string) string {
@@ -137,6 +143,43 @@ func (e *NodeEvidence) AddChecks(found []record.Finding, unnamed string, p *prof
 		}
 	}
 	e.Add(found, accept.CheckStatuses(found, p, nil))
+}
+
+// AddToolOutput adds the statuses that tool output gives its nodes.
+func (e *NodeEvidence) AddToolOutput(statuses []accept.NodeStatus) {
+	e.Add(nil, statuses)
+	for _, s := range statuses {
+		if name := e.nameOf(s.Node); name != "" {
+			e.checked = append(e.checked, name)
+			if node := (nodename.Node{Name: name}); !e.Known.Has(node) {
+				e.Known.Add(node)
+			}
+		}
+	}
+}
+
+// MarkLacking keeps the nodes from passing that have only measurements or only tool output, if most nodes have both.
+func (e *NodeEvidence) MarkLacking(c *conclusion.Conclusion) {
+	unmeasured, unchecked := notAmong(e.checked, e.measured), notAmong(e.measured, e.checked)
+	if hasBoth := len(e.checked) - len(unmeasured); hasBoth <= len(unmeasured)+len(unchecked) {
+		return
+	}
+	mark := func(nodes []string, what string) {
+		if len(nodes) == 0 {
+			return
+		}
+		e.addMiss(record.Finding{ID: findingid.RequiredTest, Verdict: record.Unknown, Got: "no " + what}, nodes...)
+		c.MarkIncomplete("no " + what + " of " + textfmt.Printable(textfmt.Hostlist(nodes)) + ", unlike most nodes")
+		c.Propose(conclusion.StepUndecided, "add the missing files, or report on the measurements and the tool output separately")
+	}
+	mark(unmeasured, "measurement")
+	mark(unchecked, "tool output")
+}
+
+// notAmong returns the nodes that others lacks.
+func notAmong(nodes, others []string) []string {
+	known := nodename.NewIndex(nodename.Named(others, nil))
+	return sliceutil.Filter(nodes, func(name string) bool { return !known.Has(nodename.Node{Name: name}) })
 }
 
 // AddFabric adds the findings of a fabric's tools, which are about no node, wherever those ran.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -22,9 +23,10 @@ const maxMemberBytes = 4 << 20
 type recognizer func(name string, head []byte) bool
 
 // searchArchive returns an error unless all inputs in an archive also lie beside it. The archive of a program's source has none.
-func searchArchive(path string, isInput recognizer) error {
-	err := textio.WalkArchive(path, func(name string, contents io.Reader) error {
-		if IsDocument(name) || isUnpacked(path, name) {
+func searchArchive(path string, isInput recognizer) (isUnpacked bool, err error) {
+	err = textio.WalkArchive(path, func(name string, size int64, contents io.Reader) error {
+		if isCopy := liesBeside(path, name, size); isCopy || IsDocument(name) {
+			isUnpacked = isUnpacked || isCopy
 			return nil
 		}
 		head, err := io.ReadAll(io.LimitReader(contents, maxMemberBytes))
@@ -37,15 +39,18 @@ func searchArchive(path string, isInput recognizer) error {
 		return nil
 	})
 	if err != nil {
-		return fmt.Errorf("%s: unpack the archive first (%w)", path, err)
+		return false, fmt.Errorf("%s: unpack the archive first (%w)", path, err)
 	}
-	return nil
+	return isUnpacked, nil
 }
 
-// isUnpacked reports whether a member of an archive lies where tar or a file manager puts it.
-func isUnpacked(archive, member string) bool {
-	places := []string{filepath.Dir(archive), store.Unpacked(archive)}
-	return slices.ContainsFunc(places, func(dir string) bool { return exists(filepath.Join(dir, member)) })
+// liesBeside reports whether a member of an archive lies beside it, in a directory of its name, or around it.
+func liesBeside(archive, member string, size int64) bool {
+	dir := filepath.Dir(archive)
+	return slices.ContainsFunc([]string{dir, store.Unpacked(archive), filepath.Join(dir, "..")}, func(place string) bool {
+		info, err := os.Stat(filepath.Join(place, member))
+		return err == nil && info.Size() == size
+	})
 }
 
 // recognizes is the recognizer of [Read].

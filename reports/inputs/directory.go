@@ -116,7 +116,7 @@ func (s *search) readLevel(names []string) (below []string, err error) {
 			s.omitted.addOutput(name)
 			continue
 		case name != s.name:
-			s.census.addDirectory(name)
+			s.census.addDirectory(&dir)
 		}
 		own, err := s.list(&dir)
 		if err != nil {
@@ -161,6 +161,7 @@ func (s *search) list(dir *store.Directory) (texts []string, err error) {
 		}
 	}
 	s.omitted.addLinks(dir, slices.Concat(results, texts))
+	s.census.addLinks(dir, s.named)
 	if len(results) > 0 && !s.OnlyLogs {
 		s.isFound, s.measured[filepath.Clean(dir.Path)] = true, true
 		s.results, s.resultsFiles = append(s.results, results...), s.resultsFiles+len(results)

@@ -140,7 +140,7 @@ func TestReadNamesEachUnreadDirectory(t *testing.T) {
 	for _, c := range []struct{ tree, read, named string }{
 		{"a.log x/b.log z10/b.log z9/deep/b.log .git/b.log", "a.log x/b.log z10/b.log z9/deep/b.log", ""},
 		{"a.md x/y/a.log", "x/y/a.log", "1 file without results (a.md)"},
-		{"n1/a.log .far/a.log n8>.far latest>n1 n1/more>../.far", "n1/a.log", "3 links not followed (latest, n8, n1/more)"},
+		{"n1/a.log .far/a.log old>.far latest>n1 n1/more>../.far", "n1/a.log", "3 links not followed (latest, old, n1/more)"},
 		{"a.log .far/b.log b.log>.far/b.log", "a.log b.log", ""},
 		{"sweep.json a.jsonl confirm-01/a.jsonl", "a.jsonl", ""},
 		{"a.log s/sweep.json s/a.jsonl", "a.log", "1 subdirectory of a sweep or an acceptance (s)"},
@@ -232,4 +232,19 @@ func nearlyFull(room int) (b store.MemoryBudget) {
 		_ = b.Add(&empty)
 	}
 	return b
+}
+
+func TestALinkInThePlaceOfANodeIsUnread(t *testing.T) {
+	dir := t.TempDir()
+	link := filepath.Join(dir, "n2")
+	if err := errors.Join(os.Mkdir(filepath.Join(dir, "n1"), 0o755), os.WriteFile(filepath.Join(dir, "n1", "a.log"), []byte(wholeLog), 0o600),
+		os.Symlink("n1", link)); err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range [][]string{{dir, link}, {dir}} {
+		set, _ := Read(args, Options{})
+		if tree, _ := Find(args, nil); len(set.Unread) != want || len(tree.Unread) != want {
+			t.Errorf("%q: unread are %v and %v", args, set.Unread, tree.Unread)
+		}
+	}
 }

@@ -43,6 +43,7 @@ func Find(args []string, stdin io.Reader) (*Tree, error) {
 
 func (t *Tree) addDirectory(name string, named map[string]bool) error {
 	omitted := omissions{named: named}
+	names := census{isInput: func(name string, _ []byte) bool { return store.HasInputSuffix(name) }}
 	var paths []string
 	hasResults := map[string]bool{} // by directory
 	for pending := []string{name}; len(pending) > 0; pending = pending[1:] {
@@ -57,8 +58,8 @@ func (t *Tree) addDirectory(name string, named map[string]bool) error {
 		hasResults[filepath.Clean(dir.Path)] = slices.ContainsFunc(dir.Results, mayBeResults)
 		files := slices.Concat(dir.Results, dir.Others, dir.Foreign)
 		omitted.addLinks(&dir, files)
-		isEmpty := len(files)+len(dir.Subdirectories)+len(dir.Links) == 0
-		if isEmpty && dir.Path != name && filepath.Dir(dir.Path) == filepath.Clean(name) { // the copy from its node may have failed
+		names.addLinks(&dir, named)
+		if dir.IsEmpty() && dir.Path != name && filepath.Dir(dir.Path) == filepath.Clean(name) { // the copy from its node may have failed
 			t.Blanks = append(t.Blanks, blankSource(dir.Path))
 		}
 		pending = append(pending, subdirectoriesOf(&dir)...)
@@ -68,7 +69,6 @@ func (t *Tree) addDirectory(name string, named map[string]bool) error {
 		}
 	}
 	slices.SortFunc(paths, func(a, b string) int { return slices.Compare(strings.Split(a, "/"), strings.Split(b, "/")) })
-	names := census{isInput: func(name string, _ []byte) bool { return store.HasInputSuffix(name) }}
 	for _, path := range withoutRepeats(paths) {
 		source := listedSource(path)
 		refusal := refusalOf(source)
@@ -81,7 +81,12 @@ func (t *Tree) addDirectory(name string, named map[string]bool) error {
 		t.Blanks = append(t.Blanks, blankSource(path))
 		omitted.add(omission{noun: "file", reason: "without text", maxNames: maxNames}, []string{path})
 	}
-	t.Unread = append(t.Unread, names.unread()...)
+	for _, u := range names.unread() {
+		t.Unread = append(t.Unread, u)
+		if isLink := isDir(u.Path); isLink {
+			t.Blanks = append(t.Blanks, blankSource(u.Path))
+		}
+	}
 	t.Warnings = append(t.Warnings, omitted.warning(name)...)
 	return nil
 }

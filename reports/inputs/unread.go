@@ -9,6 +9,7 @@ import (
 
 	"busbw/reports/base/lazyregexp"
 	"busbw/reports/base/sliceutil"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/base/textio"
 	"busbw/reports/store"
 )
@@ -43,6 +44,7 @@ const (
 	directoryName
 	archiveName // without any suffix; an archive may hold a file or a directory of that name
 	suffixOnly  // of a file without output, because not all nodes have numbers in their names
+	parentOnly  // likewise, of an empty directory
 )
 
 func keyOf(path string, form nameForm) nameKey {
@@ -52,6 +54,8 @@ func keyOf(path string, form nameForm) nameKey {
 		name = strings.TrimSuffix(name, filepath.Ext(name))
 	case suffixOnly:
 		name = filepath.Ext(name)
+	case parentOnly:
+		return nameKey{filepath.Dir(path), form}
 	}
 	return nameKey{textio.NamePattern(name), form}
 }
@@ -80,6 +84,9 @@ func (c *census) addKnown(path string, isOfTool bool) {
 		c.isKnown[path] = true
 		count(path, form)
 		count(path, archiveName)
+		if form == directoryName && isOfTool {
+			count(path, parentOnly)
+		}
 	}
 }
 
@@ -102,8 +109,11 @@ func (c *census) addDamaged(path string, cause error) {
 func (c *census) addUnknown(path string, cause error) {
 	unpacked := store.Unpacked(path)
 	if cause != nil && store.IsArchive(path) {
-		if err := searchArchive(path, c.isInput); err != nil {
+		isUnpacked, err := searchArchive(path, c.isInput)
+		if err != nil {
 			c.addDamaged(path, err)
+		}
+		if err != nil || isUnpacked {
 			return
 		}
 	}
@@ -119,23 +129,44 @@ func (c *census) addUnknown(path string, cause error) {
 	}
 }
 
-// noOutput matches a text that is empty, or ends with the shell's reason for not running a command.
-var noOutput = lazyregexp.New(`(?:^|: (?:command )?not found|: No such file or directory|: Permission denied)\s*$`)
+var (
+	// noOutput matches a text that is empty, or ends with the shell's reason for not running a command.
+	noOutput = lazyregexp.New(`(?:^|: (?:command )?not found|: No such file or directory|: Permission denied)\s*$`)
+	// notRun matches the line of pdsh or clush about a host whose shell did not start the command, or whose ssh failed.
+	notRun = lazyregexp.New(`(?m)^(?:pdsh@\S+|clush): (\S+): .*exited with exit code (?:126|127|255)\b`)
+)
 
 // addBlank adds a text in which nothing was recognized, in addition to addUnknown.
 func (c *census) addBlank(path string) {
-	const maxBytes = 4 << 10
-	if !store.HasInputSuffix(path) {
-		return
-	}
-	if text, err := textio.ReadFile(path, maxBytes); err == nil && noOutput.Match(text) {
+	const maxBytes = 64 << 10
+	text, err := textio.ReadFile(path, maxBytes)
+	switch host := notRun.FindSubmatch(text); {
+	case err != nil:
+	case host != nil:
+		c.addDamaged(path, fmt.Errorf("%s: the command did not run on %s", path, textfmt.SanitizeCell(string(host[1]))))
+	case len(text) == 0 && store.IsArchive(path):
+		c.addDamaged(path, fmt.Errorf("%s: %w", path, textio.ErrEmpty))
+	case store.HasInputSuffix(path) && noOutput.Match(text):
 		c.unknown = append(c.unknown, suspect{path: path, form: suffixOnly})
 	}
 }
 
 // addDirectory adds a subdirectory. The copy from its node may have failed.
-func (c *census) addDirectory(path string) {
-	c.unknown = append(c.unknown, suspect{path: path, form: directoryName})
+func (c *census) addDirectory(dir *store.Directory) {
+	c.unknown = append(c.unknown, suspect{path: dir.Path, form: directoryName})
+	if dir.IsEmpty() {
+		c.unknown = append(c.unknown, suspect{path: dir.Path, form: parentOnly})
+	}
+}
+
+// addLinks adds the links to directories, which are not followed unless they are among the named paths.
+func (c *census) addLinks(dir *store.Directory, named map[string]bool) {
+	for _, link := range dir.Links {
+		if isDir(link) && !named[absolute(link)] {
+			cause := fmt.Errorf("%s: it is a link to a directory; to read it, name it", link)
+			c.unknown = append(c.unknown, suspect{link, directoryName, cause})
+		}
+	}
 }
 
 // unread returns the damaged files, and the others that are named like those that were recognized. The name of a log counts for a
@@ -149,10 +180,11 @@ func (c *census) unread() []Unread {
 	all := slices.Clone(c.damaged)
 	for _, s := range suspects {
 		switch key, known := keyOf(s.path, s.form), c.countKnown(s); {
+		case s.form == suffixOnly && silent[keyOf(s.path, fileName)] > 1: // a name that several nodes use, such as stderr.txt
 		case known > 0 && s.cause != nil:
 			all = append(all, Unread{s.path, s.cause})
 		case known >= silent[key] || c.isOfTool[key]:
-			all = append(all, Unread{s.path, fmt.Errorf("%s: nothing in it is recognized, unlike in others of such a name", s.path)})
+			all = append(all, Unread{s.path, fmt.Errorf("%s: nothing in it is recognized, unlike in others like it", s.path)})
 		}
 	}
 	byPath := sliceutil.GroupBy(all, func(u Unread) string { return u.Path })

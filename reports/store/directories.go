@@ -125,6 +125,11 @@ func isOwnFile(name string) bool {
 	}, name)
 }
 
+// IsEmpty reports whether the directory lists nothing.
+func (d *Directory) IsEmpty() bool {
+	return len(d.Results)+len(d.Others)+len(d.Foreign)+len(d.Subdirectories)+len(d.Links) == 0
+}
+
 // inputName matches the usual names of logs and results, also if they are compressed or rotated. Schedulers write run.sh.o4711.
 var inputName = lazyregexp.New(`(?i)(?:\.(?:log|out|err|txt|csv|tsv|jsonl?|[oe]\d+)|^std(?:out|err))(?:[.-]\d+)*(?:` + packing + `)*$`)
 

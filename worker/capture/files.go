@@ -96,6 +96,9 @@ func CheckFiles(files []File, o CheckOptions) ([]record.Finding, error) {
 		switch {
 		case file.Benchmark && errors.Is(file.Err, ErrNothing):
 			all.addUnread(node, file, "without NCCL_DEBUG=INFO, a benchmark's log shows nothing about its nodes")
+			if file.failure != nil { // other output of its node may be healthy
+				all.findings = append(all.findings, logs.BrokenOff(node, *file.failure))
+			}
 		case !file.Named && (errors.Is(file.Err, ErrNothing) || errors.Is(file.Err, textio.ErrEmpty)):
 			all.addUnread(node, file, "no recognized output")
 		case file.Err != nil:

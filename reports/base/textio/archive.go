@@ -10,8 +10,8 @@ import (
 	"os"
 )
 
-// A memberFunc gets the name and the contents of a file in an archive. Its error ends the walk.
-type memberFunc func(name string, contents io.Reader) error
+// A memberFunc gets the name, the size and the contents of a file in an archive. Its error ends the walk.
+type memberFunc func(name string, size int64, contents io.Reader) error
 
 // WalkArchive calls visit for each regular file in a zip archive, or in a tar archive that may be compressed.
 func WalkArchive(path string, visit memberFunc) error {
@@ -49,7 +49,7 @@ func walkTar(in io.Reader, visit memberFunc) error {
 			return nil
 		}
 		if err == nil && header.Typeflag == tar.TypeReg {
-			err = visit(header.Name, archive)
+			err = visit(header.Name, header.Size, archive)
 		}
 		if err != nil {
 			return err
@@ -71,7 +71,7 @@ func walkZip(path string, visit memberFunc) error {
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(visit(member.Name, contents), contents.Close()); err != nil {
+		if err := errors.Join(visit(member.Name, member.FileInfo().Size(), contents), contents.Close()); err != nil {
 			return err
 		}
 	}
