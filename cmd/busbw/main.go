@@ -121,7 +121,7 @@ the workers find each other by gossip. --ssh starts them for one command.
 
 Run "busbw help COMMAND" for details, and "busbw help nccl-variables" for the variables of NCCL.`,
 		Example: `  busbw check                                          # check this machine
-  busbw accept                                         # test this machine's GPUs, and give a verdict
+  busbw accept                                         # give this machine's GPUs a verdict
   busbw run                                            # measure collectives on this machine
   busbw run --ssh a,b --engine nccl -e 1G              # measure NCCL on two nodes
   busbw accept --ssh 'gpu-[01-16]' --profile hgx-h100-ndr
