@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/coordinator/launch"
 	"busbw/coordinator/measure"
 	"busbw/coordinator/measure/simcluster"
 	"busbw/reports/base/sliceutil"
@@ -303,6 +304,7 @@ func TestPairsOfAnAcceptance(t *testing.T) {
 		}
 		nodes, dir := gpuNodes(), t.TempDir()
 		nodes.Nodes, nodes.Findings = 4, c.findings
+		slowOnNCCL(nodes, 2, c.slowdown)
 		f := &acceptFlags{format: fmtutil.TableFormat}
 		f.AcceptOptions = measure.AcceptOptions{PairTests: defaultPairTests(), Out: dir, GPUBytes: measure.GPUCollectiveBytes}
 		f.MinGBps, f.MinBothGBps = 45, 45
@@ -310,7 +312,6 @@ func TestPairsOfAnAcceptance(t *testing.T) {
 		if err := os.Rename(filepath.Join(dir, "pairs-nccl.jsonl.zst"), filepath.Join(dir, "in")); err != nil {
 			t.Fatal(err)
 		}
-		editRecordsFrom(t, dir, 0, func(r *record.Result) { slowPairsOf(r, "gpu002", c.slowdown) })
 		end := endingOf(t, "pairs --min 45 --from", dir, filepath.Join(dir, "in"))
 		end.check(t, name, c.alarm, c.text)
 		if end.alarm() != c.alarm || strings.Contains(end.out, "UNKNOWN") {
@@ -319,13 +320,17 @@ func TestPairsOfAnAcceptance(t *testing.T) {
 	}
 }
 
-// slowPairsOf multiplies the times of a node's pairs.
-func slowPairsOf(r *record.Result, host string, factor float64) {
-	for _, times := range [][]float64{r.RankP50, r.RankMean} {
-		for rank := range times {
-			if p := r.Pairs[rank/2]; r.Hosts[p.A] == host || r.Hosts[p.B] == host {
-				times[rank] *= factor
-			}
+// slowOnNCCL multiplies the times of a node's pairs on NCCL.
+func slowOnNCCL(nodes *simcluster.Cluster, slow int, factor float64) {
+	isOnNCCL := false
+	nodes.Fail = func(c simcluster.Command) error {
+		isOnNCCL = c.Kind != launch.KindStreamStart && c.Case.NCCL != nil
+		return nil
+	}
+	nodes.Bandwidth = func(from, to, _ int) float64 {
+		if isOnNCCL && (from == slow || to == slow) {
+			return simcluster.LineRate / factor
 		}
+		return simcluster.LineRate
 	}
 }

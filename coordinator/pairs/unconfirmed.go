@@ -20,10 +20,13 @@ func (r *Report) Unfinished(t *Table) {
 // RequireConfirmations ends the judgement of a test that runs the measurements which its report proposes. If some are left, it was
 // cut short, and only the parts that it had confirmed count.
 func (r *Report) RequireConfirmations(t *Table) {
-	if len(r.Next) > 0 || len(r.Together) > 0 {
+	if r.HasProposals() {
 		r.doubtUnconfirmed(t)
 	}
 }
+
+// HasProposals reports whether the report asks for further measurements.
+func (r *Report) HasProposals() bool { return len(r.Next) > 0 || len(r.Together) > 0 }
 
 func (r *Report) doubtUnconfirmed(t *Table) {
 	routes := [...][]route{OneWay: t.routes(OneWay), Both: t.routes(Both)}

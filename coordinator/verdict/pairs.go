@@ -95,12 +95,36 @@ func tableName(g *parse.Input, i int) string {
 }
 
 // judgeStored judges a table by the flags, and by the limits that its records hold. It has none unless busbw measured it.
+// It withdraws what the command had withdrawn, if that was cut short.
 func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTable, error) {
 	own := *f // its limits are filled in
 	stored := storedPairRecords(records)
-	lineGBps, notes := own.adoptStored(stored.results)
-	kind := pairs.KindOf(stored.results)
-	l := own.Limits(own.Profile, kind.Link, kind.Memory)
+	r, err := own.judgeWithStored(t, stored.results)
+	switch {
+	case err != nil:
+		return PairTable{}, err
+	case !stored.repeatsSlowTests():
+	case stored.ended != "":
+		r.Unfinished(t)
+	case r.HasProposals() && f.wasCutShort(t, stored.results):
+		r.RequireConfirmations(t)
+	}
+	return own.explain(judgedTable{t, r}, stored), nil
+}
+
+// wasCutShort reports whether a test has left out repeats that its own limits called for. Stricter limits call for more.
+func (f *PairJudge) wasCutShort(t *pairs.Table, results []record.Result) bool {
+	asMeasured := PairJudge{mainTest: f.mainTest}
+	asMeasured.Leaves = f.Leaves
+	r, err := asMeasured.judgeWithStored(t, results)
+	return err != nil || r.HasProposals()
+}
+
+// judgeWithStored adds the limits that results hold to those of f, and judges their table.
+func (f *PairJudge) judgeWithStored(t *pairs.Table, results []record.Result) (*pairs.Report, error) {
+	lineGBps, notes := f.adoptStored(results)
+	kind := pairs.KindOf(results)
+	l := f.Limits(f.Profile, kind.Link, kind.Memory)
 	if l.GBps == 0 && l.BothGBps == 0 {
 		ratio := l.Oversubscription
 		l = t.Limit
@@ -112,18 +136,17 @@ func (f *PairJudge) judgeStored(t *pairs.Table, records []record.Result) (PairTa
 	}
 	var note string
 	if !t.GPUs {
-		t.Leaf, note = own.Leaves.For(nodename.Named(t.Nodes, nodename.HostNames(record.NodesOf(records))))
+		t.Leaf, note = f.Leaves.For(nodename.Named(t.Nodes, nodename.HostNames(record.NodesOf(results))))
 	}
 	r, err := pairs.Judge(t, l)
 	if err != nil {
-		return PairTable{}, err
+		return nil, err
 	}
-	stored.doubtUnconfirmed(judgedTable{t, r})
 	if note != "" {
 		r.Notes = append(r.Notes, note)
 	}
 	r.Notes = append(r.Notes, notes...)
-	return own.explain(judgedTable{t, r}, stored), nil
+	return r, nil
 }
 
 // judgedTable is a table with its report.
@@ -167,16 +190,9 @@ func storedPairRecords(records []record.Result) pairRecords {
 	return p
 }
 
-// doubtUnconfirmed withdraws from a report what the command had withdrawn, if it was cut short. Only busbw pairs and busbw accept
-// repeat slow tests.
-func (p pairRecords) doubtUnconfirmed(j judgedTable) {
-	switch {
-	case len(p.results) == 0 || p.results[0].Verb != record.PairsVerb && !isOfAcceptance(p.results[0]):
-	case p.ended != "":
-		j.report.Unfinished(j.table)
-	default:
-		j.report.RequireConfirmations(j.table)
-	}
+// repeatsSlowTests reports whether the records are those of busbw pairs or busbw accept.
+func (p pairRecords) repeatsSlowTests() bool {
+	return len(p.results) > 0 && (p.results[0].Verb == record.PairsVerb || isOfAcceptance(p.results[0]))
 }
 
 // explain returns the diagnoses and the conclusion of a table.

@@ -105,6 +105,27 @@ func (x cutTest) check(t *testing.T, e *PairTable) bool {
 	return hasFailed
 }
 
+// A test that has finished had no reason to repeat what only a stricter limit calls slow.
+func TestAStricterLimitFailsANodeOfAFinishedTest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sim := &simcluster.Cluster{Nodes: 4, Ranks: 1, SlowPorts: map[simcluster.Port]float64{{Node: 2}: 0.7}}
+		var f PairJudge
+		f.PairTests = measure.PairTests{Bytes: 16 << 20, Time: 100 * time.Microsecond, Budget: cutBudget, MinGBps: 1, MinBothGBps: 1}
+		f.Output = filepath.Join(t.TempDir(), "pairs.jsonl")
+		gather := func(context.Context) (measure.Cluster, []cluster.Member, error) { return sim, sim.Workers(), nil }
+		got, err := measure.Pairs(t.Context(), measure.Setup{Errs: io.Discard, Gather: gather}, f.PairOptions)
+		records, _, readErr := store.ReadFile(f.Output)
+		if err != nil || readErr != nil || got.Report.Found() {
+			t.Fatal(err, readErr, got.Report)
+		}
+		f.MinGBps, f.IsGiven = 0.9*simcluster.LineRate, func(flag string) bool { return flag == "min" }
+		stored, err := f.judgeStored(got.Table, records)
+		if err != nil || !slices.Equal(stored.FailedNodes(), []string{simcluster.Host(2)}) {
+			t.Errorf("%v: %q", err, stored.End.Rows())
+		}
+	})
+}
+
 // A slow result fails its node only once it has been repeated, wherever the test ends.
 func TestPairsThatAreCutShortFailOnlyWhatTheyConfirmed(t *testing.T) {
 	for seed := range uint64(4) {
