@@ -133,7 +133,7 @@ func TestGateOnLogs(t *testing.T) {
 		{"too little memory", same, reduced, exitFound, "10 cases that new lost"},
 		{"a missing row", same, skipRow, exitFound, "2 cases that new lost"},
 		{"no row at all", same, hang, exitFound, ""},
-		{"one launch without a row", in(1, hang), in(1, hang), exitOK, ""},
+		{"one launch without a row", in(1, hang), in(1, hang), exitFail, ""},
 		{"one launch stops, and the next follows", same, in(1, stop), exitFound, ""},
 		{"one launch crashes", same, in(1, crashes), exitFound, ""},
 		{"one launch crashes before its first row", same, in(1, hang), exitFound, ""},
@@ -144,9 +144,9 @@ func TestGateOnLogs(t *testing.T) {
 		{"a crash follows the time limit of another launch", same,
 			both(in(2, crashes), in(1, then(timeLimit))), exitFound, ""},
 		{"only the baseline crashes", in(1, crashes), same, exitOK, ""},
-		{"the baseline crashes alike", in(1, crashes), in(2, crashes), exitOK, ""},
+		{"the baseline crashes alike", in(1, crashes), in(2, crashes), exitFail, ""},
 		{"the baseline is only cut", in(1, stop), in(1, crashes), exitFound, ""},
-		{"the baseline hangs alike", in(1, stop), in(1, stop), exitOK, ""},
+		{"the baseline hangs alike", in(1, stop), in(1, stop), exitFail, ""},
 		{"the baseline runs out of time", in(1, outOfTime), in(1, stop), exitFound, ""},
 		{"the baseline crashes in another operation", both(second(same), in(1, second(crashes))),
 			both(second(same), in(1, crashes)), exitFound, ""},
@@ -181,8 +181,9 @@ func TestGateOnLogs(t *testing.T) {
 		}
 		expectGate(t, c.name, c.status, c.unjudged, "old", "new")
 		status, conclusion := gateOf(t, "", "old", "new")
-		if conclusion != "" && (status != exitOK || !strings.Contains(conclusion, c.unjudged)) {
-			t.Errorf("%s, without the gate: exit status %d: %s", c.name, status, conclusion)
+		reported, _ := reportOf("old", "new")
+		if conclusion != "" && ((status == exitOK) != (reported == exitOK) || !strings.Contains(conclusion, c.unjudged)) {
+			t.Errorf("%s, without the gate: exit status %d, and %d in a report: %s", c.name, status, reported, conclusion)
 		}
 	}
 }
@@ -233,7 +234,7 @@ func TestGateOnResultsFiles(t *testing.T) {
 		t.Errorf("a crash, without the gate: %s", conclusion)
 	}
 	var screen strings.Builder
-	if err := (&compareFlags{margin: "2%", format: "table"}).run(&screen, &screen, []string{old, crashed}); err != nil ||
+	if err := (&compareFlags{margin: "2%", format: "table"}).run(&screen, &screen, []string{old, crashed}); statusOf(err) != exitFail ||
 		strings.Contains(screen.String(), "differs: link") {
 		t.Errorf("a launch that crashed has no link: %v\n%s", err, &screen)
 	}

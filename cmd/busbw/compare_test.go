@@ -23,8 +23,8 @@ func TestCompareWarnsOnce(t *testing.T) {
 	}
 	var out, errs bytes.Buffer
 	f := compareFlags{margin: "2%", format: "table"}
-	if err := f.run(&out, &errs, []string{log + "#1", log + "#2"}); err != nil {
-		t.Fatal(err)
+	if err := f.run(&out, &errs, []string{log + "#1", log + "#2"}); statusOf(err) != exitFound {
+		t.Fatalf("the launch failed, but the error is %v", err)
 	}
 	for line := range strings.Lines(errs.String()) {
 		if n := strings.Count(errs.String(), line); n != 1 {

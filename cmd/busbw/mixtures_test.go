@@ -15,8 +15,11 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"busbw/cmd/busbw/clitest"
+	"busbw/reports/record"
+	"busbw/reports/store"
 	"busbw/worker/capture"
 )
 
@@ -353,5 +356,65 @@ func TestADamagedLogStopsEveryReader(t *testing.T) {
 	}
 	if _, err := os.Stat("all.jsonl"); err == nil {
 		t.Error("the results file would pass without that log")
+	}
+}
+
+// Whichever side it is on, a run that failed gives a comparison the status that it gives a report.
+func TestCompareEndsAsReportOnARunThatFailed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	whole := allReduceLog(loggedH100, 480, "")
+	excerpt, _, _ := strings.Cut(whole, "# Out of bounds")
+	clitest.WriteFile(t, "good.log", whole)
+	clitest.WriteFile(t, "excerpt.log", excerpt)
+	clitest.WriteFile(t, "crash.log", excerpt+"srun: error: gpu1: task 1: Segmentation fault (core dumped)\n")
+	clitest.WriteFile(t, "late.log", whole+"srun: error: gpu1: task 1: Segmentation fault (core dumped)\n")
+	clitest.WriteFile(t, "wrong.log", strings.Replace(whole, ": 0 OK", ": 2 FAILED", 1))
+	runHere(t, "import -o wrong.jsonl wrong.log")
+
+	runHere(t, "import -o good.jsonl good.log")
+	results, _, err := store.ReadFile("good.jsonl")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dead := record.NewIncident(record.NodesDead, time.Unix(1e9, 0), "its worker is dead", "gpu3")
+	dead.Run, dead.Verb, dead.Source = results[0].Run, record.RunVerb, "measured"
+	err = store.WriteFile("dead.jsonl", append(slices.Clone(results), dead))
+	for i := range results {
+		results[i].Planned = len(results) + 1
+	}
+	if err := errors.Join(err, store.WriteFile("short.jsonl", results)); err != nil {
+		t.Fatal(err)
+	}
+
+	for file, want := range map[string]int{
+		"good.log": exitOK, "excerpt.log": exitOK, "crash.log": exitFound, "late.log": exitFound, "wrong.log": exitFound,
+		"wrong.jsonl": exitFound, "dead.jsonl": exitFail, "short.jsonl": exitFail,
+	} {
+		for _, command := range []string{"report " + file, "compare good.log " + file, "compare " + file + " good.log"} {
+			if out, errs, status := runHere(t, command); status != want {
+				t.Errorf("%s: status %d, want %d\n%s%s", command, status, want, closingLines(out), errs)
+			}
+		}
+	}
+	if out, _, status := runHere(t, "compare --fail-if slower=5% wrong.jsonl good.log"); status != exitFound {
+		t.Errorf("a gate on a baseline with wrong data: status %d\n%s", status, closingLines(out))
+	}
+}
+
+func TestToolOutputPassesNoDoubtfulLog(t *testing.T) {
+	t.Parallel()
+	logs, ports := mixedKinds()[0], mixedKinds()[1]
+	excerpt, _, _ := strings.Cut(logs.healthy("gpu1"), "# Out of bounds")
+	for name, c := range map[string]struct{ log, want string }{
+		"healthy": {logs.healthy("gpu1"), "PASS:"}, "slow": {logs.faulty("gpu1")[0], "WARN:"}, "excerpt": {excerpt, "WARN:"},
+	} {
+		m := &mixture{t: t, dir: t.TempDir()}
+		m.write("gpu1"+logs.suffix, c.log)
+		m.write("gpu1"+ports.suffix, ports.healthy("gpu1"))
+		out, _, status := runHere(t, "report "+m.dir)
+		callsPassed := regexp.MustCompile(`(?m)^status +passed`).MatchString(out)
+		if status != exitOK || !strings.Contains(out, "result      "+c.want) || callsPassed != (c.want == "PASS:") {
+			t.Errorf("%s: status %d\n%s", name, status, closingLines(out))
+		}
 	}
 }

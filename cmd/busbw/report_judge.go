@@ -87,6 +87,9 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 			nodes.Add(nil, accept.StatusesOf(a))
 		}
 		r.end.Status = nodes.Describe()
+		if r.end.OK() && verdict.DoubtOfPass(parts) != "" {
+			r.end.Status = "" // it would be that of the tool output alone
+		}
 	}
 	return r, nil
 }

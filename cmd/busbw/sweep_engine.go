@@ -71,7 +71,8 @@ var errOneGPU = errors.New("a sweep needs at least two GPUs, and this machine ha
 
 // isBareOnOneGPU reports whether a new sweep names neither variants nor ranks, on a machine with one GPU.
 func (f *sweepFlags) isBareOnOneGPU(ctx context.Context, fl *pflag.FlagSet) bool {
-	return !f.Resume && !f.namesVariants() && f.workload == nil && !f.namesCollective(fl, &f.placeFlags) && countGPUs(ctx) == 1
+	namesTests := f.namesVariants() || f.workload != nil || f.namesCollective(fl, &f.placeFlags)
+	return !f.Resume && !namesTests && countGPUs(ctx) == 1
 }
 
 // fitLocal gives each GPU of this machine a rank, unless the user has chosen the ranks.

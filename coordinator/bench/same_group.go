@@ -13,7 +13,9 @@ const sameGroupNote = "on one node, scopes intra and global are the same: measur
 // hasGroupTwice reports whether the request has the scopes intra and global, and they are the same group on these nodes.
 func (r *Request) hasGroupTwice(nodes []launch.Node) bool {
 	hasBoth := slices.Contains(r.Scopes, record.IntraScope) && slices.Contains(r.Scopes, record.GlobalScope)
-	return hasBoth && len(nodes) == 1 && nodes[0].Ranks > 1 && r.Split == (record.SplitRule{}) && r.Workload == nil
+	isOneNode := len(nodes) == 1 && nodes[0].Ranks > 1
+	hasOwnGroups := r.Split != (record.SplitRule{}) || r.Workload != nil
+	return hasBoth && isOneNode && !hasOwnGroups
 }
 
 // measureOnce measures a case, unless it has just been measured in the other scope of the same group. It then returns a copy.

@@ -167,10 +167,26 @@ func (v *FileVerdict) Standalone() *conclusion.Conclusion {
 	return imports.LeadWithWarning(v.Conclusion, slices.Concat(v.logged, v.Limits.Findings))
 }
 
+// DoubtOfPass says why one kind of input that passes cannot speak for measurements that have no verdict, or returns "".
+func DoubtOfPass(parts []conclusion.Conclusion) string {
+	unjudged := sliceutil.Filter(parts, func(c conclusion.Conclusion) bool { return c.Nodes == "" })
+	switch {
+	case slices.ContainsFunc(unjudged, func(c conclusion.Conclusion) bool { return c.Slow }):
+		return "the measurements look slow; give --profile to judge them"
+	case slices.ContainsFunc(unjudged, func(c conclusion.Conclusion) bool { return c.Has(conclusion.Omission) }):
+		return "no fault was found, but the measurements are incomplete"
+	}
+	return ""
+}
+
 // OfInputs returns the conclusion of a report from those of each kind of input. unread says why files could not be read whole.
 func OfInputs(parts []conclusion.Conclusion, unread []error) (c conclusion.Conclusion) {
 	if len(parts) > 0 {
 		c = conclusion.Merge(parts[0], parts[1:]...)
+	}
+	if doubt := DoubtOfPass(parts); doubt != "" && c.OK() && c.Nodes != "" {
+		c.Verdict = record.Warn
+		c.Add(conclusion.Stating(record.Warn, doubt))
 	}
 	if len(unread) == 0 {
 		return c

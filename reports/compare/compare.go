@@ -11,6 +11,7 @@ import (
 
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
+	"busbw/reports/conclusion"
 	"busbw/reports/record"
 )
 
@@ -36,6 +37,7 @@ type Comparison struct {
 	hasJob        bool       // a side is a training job
 	gaps          []gap      // one per side; nil with a job
 	wrongAlone    []Row      // the cases with wrong data that are no rows, because the other sides lack them
+	faults        []conclusion.Reason
 	carriers      []carrierChange
 	methods       [][]methodChange // by variant
 	clues         []clues          // likewise
@@ -107,8 +109,8 @@ var ErrNothingInCommon = errors.New("nothing in common")
 // What differs only between sides is the subject of the comparison, and is listed in Differ.
 // Compare fails with ErrNothingInCommon, or if a side has no results.
 func Compare(sides []Input, o CompareOptions) (*Comparison, error) {
-	c := &Comparison{Margin: o.Margin}
-	sides = sliceutil.Map(sides, func(s Input) Input { return Input{s.Label, slices.Clone(s.Samples)} }) // they are changed below
+	c := &Comparison{Margin: o.Margin, faults: faultsOf(sides, o)}
+	sides = sliceutil.Map(sides, func(s Input) Input { return Input{Label: s.Label, Samples: slices.Clone(s.Samples)} }) // changed below
 	for _, s := range sides {
 		for _, run := range sliceutil.GroupBy(s.Samples, func(r Sample) string { return r.Run }) {
 			c.addTimings(record.Measurements(sliceutil.Map(run, Sample.record)))
@@ -157,7 +159,7 @@ func Compare(sides []Input, o CompareOptions) (*Comparison, error) {
 	}
 	if len(c.Rows) == 0 {
 		if parts := splitBySetting(sides, apart); parts != nil {
-			return compareParts(parts, c.Nodes, o)
+			return c.compareParts(parts, o)
 		}
 		return nil, c.noOverlapError(sides, apart)
 	}
@@ -297,12 +299,15 @@ func groupByCase(sides []Input, apart []string) (cases map[string][][]Sample, or
 
 // An Input is one side of a comparison, the baseline or a variant: the records of one or more files.
 type Input struct {
-	Label   string
-	Samples []Sample
+	Label     string
+	Samples   []Sample
+	LostNodes []string // says which nodes or GPUs its runs went on without
 }
 
 // NewInput returns an input whose samples refer to results. Those of a [Pool] take less memory.
-func NewInput(label string, results []record.Result) Input { return Input{label, samplesOf(results)} }
+func NewInput(label string, results []record.Result) Input {
+	return Input{Label: label, Samples: samplesOf(results)}
+}
 
 // SideInfo summarizes a side.
 type SideInfo struct {
@@ -354,15 +359,15 @@ func splitBySetting(sides []Input, apart []string) (parts []Input) {
 }
 
 // compareParts compares the sides from splitBySetting, and adds a warning that explains them.
-func compareParts(parts []Input, nodes []NodeRow, o CompareOptions) (*Comparison, error) {
+func (c *Comparison) compareParts(parts []Input, o CompareOptions) (*Comparison, error) {
 	o.History = nil // the first part is only one of its settings
-	c, err := Compare(parts, o)
+	split, err := Compare(parts, o)
 	if err == nil {
-		c.Nodes = nodes
-		c.Warnings = slices.Insert(c.Warnings, 0,
+		split.Nodes, split.faults = c.Nodes, c.faults
+		split.Warnings = slices.Insert(split.Warnings, 0,
 			"the inputs have no setting in common: each setting is a separate variant, numbered in file order")
 	}
-	return c, err
+	return split, err
 }
 
 // withLoopback turns perftest's loopback results into a setting of its two-port tests, so that they can be

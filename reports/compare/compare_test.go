@@ -619,7 +619,8 @@ func TestUpToSixteenSettingsBecomeSides(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if got, err := compareParts(inputsOf([]Side{other, other}), []NodeRow{{Node: "n"}}, CompareOptions{}); err != nil || len(got.Nodes) != 1 {
+	whole := &Comparison{Nodes: []NodeRow{{Node: "n"}}}
+	if got, err := whole.compareParts(inputsOf([]Side{other, other}), CompareOptions{}); err != nil || len(got.Nodes) != 1 {
 		t.Errorf("the rows of a job's nodes: %+v, %v", got, err)
 	}
 }

@@ -28,6 +28,7 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 		out.Data = wrong
 		out.Fail("a result is invalid")
 	}
+	out.Add(c.faults...)
 	all := c.outcomes()
 	out.Speed = c.speedText(all)
 	if !c.hasJob && len(all) > 0 {
@@ -55,7 +56,7 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	c.addUnjudged(&out)
 	notes = append(notes, c.describeCarriers(&out)...)
 	lost := slices.ContainsFunc(c.gaps, func(g gap) bool { return g.lost != nil || g.aborted != nil })
-	if wrong == "" && (few || noisy || lost || out.Behind != "") {
+	if out.OK() && (few || noisy || lost || out.Behind != "") {
 		out.Verdict = record.Unknown
 	}
 	if stalls := c.stallsText(); stalls != "" {

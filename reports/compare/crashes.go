@@ -66,7 +66,7 @@ func (c crashes) exceeds(baseline crashes) bool {
 	return p < significanceLevel
 }
 
-// maxExtraCrashes is the share of its launches that a variant may lose beyond the baseline's share, and still pass a gate. It is a
+// maxExtraCrashes is the share of its launches that a variant may have cut off beyond the baseline's share, and still pass a gate. It is a
 // judgement. With none, a variant that is as unreliable as the baseline would miss every second pass, however many launches it has.
 const maxExtraCrashes = 0.05
 
@@ -90,10 +90,8 @@ func (g *gap) judgeCrashes(baseline, variant []Sample, ops map[string]bool) {
 			switch {
 			case own.exceeds(theirs):
 				g.crashes = cmp.Or(g.crashes, counts+": "+cause)
-			case own.mayExceed(theirs):
-				g.moreCrashes = cmp.Or(g.moreCrashes, counts+" (too few launches to tell): "+cause)
 			case own.crashed > 0:
-				g.excused = cmp.Or(g.excused, counts+" (no significant increase): "+cause)
+				g.sharedCrashes = cmp.Or(g.sharedCrashes, counts+" (no significant increase): "+cause)
 			}
 		}
 	}

@@ -25,20 +25,18 @@ func TestThresholdOfMoreCrashes(t *testing.T) {
 	}
 }
 
-func TestMoreCrashesThatAreNotSignificantDoNotPass(t *testing.T) {
+func TestAVariantThatCrashesDoesNotPass(t *testing.T) {
 	for _, c := range []struct {
 		before, ofBefore, after, ofAfter int
 		want                             record.Verdict
 	}{
-		{1, 10, 1, 10, record.Pass},
-		{3, 10, 2, 10, record.Pass},
-		{1, 10, 2, 10, record.Pass},
-		{1, 10, 3, 10, record.Unknown},
+		{3, 10, 0, 10, record.Pass},
+		{0, 10, 1, 10, record.Fail},
+		{1, 10, 1, 10, record.Unknown},
+		{3, 10, 2, 10, record.Unknown},
 		{1, 12, 5, 12, record.Unknown},
 		{1, 12, 6, 12, record.Fail},
-		{10, 100, 15, 100, record.Pass},
 		{10, 100, 16, 100, record.Unknown},
-		{10, 100, 1, 10, record.Pass},
 		{5, 100, 2, 10, record.Unknown},
 	} {
 		sides := []Side{crashingSide("a", c.before, c.ofBefore), crashingSide("b", c.after, c.ofAfter)}

@@ -45,8 +45,8 @@ func (c *Comparison) firstDoubt(by float64) *doubt {
 // tests, so the variant need not cover it.
 func (c *Comparison) doubtOfTests(side int) *doubt {
 	name, base := c.label(side), c.label(0)
-	if crashes := c.gap(side).moreCrashes; crashes != "" {
-		return &doubt{why: name + " " + crashes, next: "find the cause of the crashes, or add launches to both inputs"}
+	if crashes := c.gap(side).sharedCrashes; crashes != "" {
+		return &doubt{why: name + " " + crashes, next: "find the cause of the crashes"}
 	}
 	if changes := c.methodsOf(side); changes != nil {
 		return &doubt{why: changes[0].sides + " differ in " + changes[0].what + ", which can feign or hide a loss", next: changes[0].step}

@@ -22,11 +22,10 @@ type gap struct {
 	aborted []string // because of a crash or a cut
 	omitted []string // although it finished, as when the largest sizes do not fit into memory
 
-	crashes     string // those that exceed the baseline's; see judgeCrashes
-	moreCrashes string // those that may
-	excused     string // those that do not
-	stops       string // see judgeStops
-	end         string // how it ended early, to follow its name
+	crashes       string // those that exceed the baseline's; see judgeCrashes
+	sharedCrashes string // those that do not
+	stops         string // see judgeStops
+	end           string // how it ended early, to follow its name
 }
 
 // coverage is what the runs of a side planned and measured.
@@ -162,7 +161,7 @@ func findGaps(sides []Input, cases map[string][][]Sample, order, apart []string)
 			g.stops = judgeStops(sides[0].Samples, sides[side].Samples, v.ops)
 		}
 		if side > 0 || g.lost != nil { // a directory of earlier results may hold a run that was interrupted long ago
-			g.end = cmp.Or(g.crashes, g.moreCrashes, g.excused, v.end)
+			g.end = cmp.Or(g.crashes, g.sharedCrashes, v.end)
 		}
 	}
 	return gaps

@@ -44,6 +44,10 @@ func isMeasured(r *Sample) bool {
 // isIncomplete reports whether a run of busbw has fewer results than it planned.
 func (u *run) isIncomplete() bool { return u.results < u.first.Planned }
 
+func (u *run) shortfallText() string {
+	return fmt.Sprintf("run %s has %d of its %d results", textfmt.SanitizeCell(u.first.Run), u.results, u.first.Planned)
+}
+
 // hasAllCases reports whether an incomplete run of busbw ended within a later launch, so that it has each case it planned.
 func (u *run) hasAllCases() bool {
 	return u.results > u.cases && u.results%u.cases != 0 && u.first.Planned%u.cases == 0
@@ -115,7 +119,7 @@ func (u *run) endText(sideFailed bool) string {
 		return "failed: " + textfmt.Sanitize(failure, 200)
 	}
 	if u.isIncomplete() {
-		return fmt.Sprintf("is incomplete: run %s has %d of its %d results", textfmt.SanitizeCell(u.first.Run), u.results, u.first.Planned)
+		return "is incomplete: " + u.shortfallText()
 	}
 	largest := int64(0)
 	for _, size := range u.largest {

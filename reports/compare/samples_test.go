@@ -65,7 +65,8 @@ func TestPooledNightsShareTheirSettingsAndCompareTheSame(t *testing.T) {
 		}
 		today := noisyNight(random, 9, 1.12, c.edit)
 		judge := func(baseline, variant []Sample) (string, Gate) {
-			c, err := Compare([]Input{{"a", baseline}, {"b", variant}}, CompareOptions{Margin: 0.02, Gated: true, History: history})
+			sides := []Input{{Label: "a", Samples: baseline}, {Label: "b", Samples: variant}}
+			c, err := Compare(sides, CompareOptions{Margin: 0.02, Gated: true, History: history})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -43,7 +43,8 @@ func (f *File) Results() (results []record.Result, failure string) {
 // launches is what a comparison keeps of a file.
 type launches struct {
 	samples []compare.Sample
-	began   time.Time // zero if no record has a time
+	began   time.Time       // zero if no record has a time
+	losses  []record.Result // the incidents in which a run went on without nodes or GPUs
 }
 
 // readLaunches reads an argument of a comparison, in which a job without a usable test counts too.
@@ -61,6 +62,7 @@ func readLaunches(path string, isBaseline bool, skip []fs.FileInfo) (*Set, error
 			}
 		}
 		f.launches.began, _ = record.Period(f.Records)
+		f.launches.losses = sliceutil.Filter(f.Records, record.Result.IsLoss)
 		f.launches.samples = pool.Samples(results)
 	}})
 	markFailedLogs(set.Files, &pool)

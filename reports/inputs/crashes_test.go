@@ -84,14 +84,13 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 		"the time limit after rows":   {cutLog + timeLimit, false},
 		"the time limit at the end":   {wholeLog + timeLimit, false},
 	} {
-		// One crash more than the baseline's is allowed.
 		for _, n := range []struct {
 			before, after int
 			exceeds       bool
 		}{{0, 1, true}, {0, 2, true}, {1, 0, false}, {1, 3, false}, {2, 2, false}, {1, 10, true}} {
 			for _, oneFile := range []bool{false, true} {
 				sides := []compare.Input{readLogs(t, among(launch.log, n.before), oneFile), readLogs(t, among(launch.log, n.after), oneFile)}
-				c, err := compare.Compare(sides, compare.CompareOptions{})
+				c, err := compare.Compare(sides, compare.CompareOptions{Gated: true})
 				if err != nil {
 					t.Fatal(name, err)
 				}
@@ -99,7 +98,7 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 				contradicts := g.Regressions == nil && strings.Contains(g.Conclusion.Behind, " failed")
 				crashed := launch.crashed || oneFile && launch.log == cutLog // the next test begins, so the log was not merely cut
 				mayHang := !crashed && (launch.log == cutLog || n.after > 1 && launch.log == cutLog+timeLimit)
-				isUndecided := n.after > n.before && (mayHang || crashed && !n.exceeds)
+				isUndecided := n.after > n.before && mayHang || n.after > 0 && crashed && !n.exceeds
 				if (g.Regressions != nil) != (crashed && n.exceeds) || (g.Undecided != "") != isUndecided || contradicts || len(c.Differ) > 0 {
 					t.Errorf("%s, %d against %d, one file %t: regressions %q, undecided %q, findings %q, differs %v",
 						name, n.after, n.before, oneFile, g.Regressions, g.Undecided, g.Conclusion.Behind, c.Differ)

@@ -15,6 +15,7 @@ import (
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/compare"
+	"busbw/reports/record"
 )
 
 // ErrRunNumber means that an argument has the form FILE#N, but N is not a positive integer.
@@ -23,11 +24,12 @@ var ErrRunNumber = errors.New("expected the number of a run in the file after #,
 // ReadVariant reads one argument of a comparison: FILE, FILE#N, DIR or "-", with an optional "label=" before it.
 func ReadVariant(arg string) (s compare.Input, warnings []string, err error) {
 	label, path := cutLabel(arg)
-	samples, warnings, err := readPath(path)
-	if err == nil && len(samples) == 0 {
+	s, warnings, err = readPath(path)
+	if err == nil && len(s.Samples) == 0 {
 		err = fmt.Errorf("%s: %w", path, ErrNoResults)
 	}
-	return compare.Input{Label: cmp.Or(label, defaultLabel(path)), Samples: samples}, warnings, err
+	s.Label = cmp.Or(label, defaultLabel(path))
+	return s, warnings, err
 }
 
 // cutLabel splits "label=PATH". The label is "" if arg exists or does not have that form.
@@ -52,21 +54,24 @@ func defaultLabel(path string) string {
 }
 
 // readPath reads FILE, FILE#N, DIR or "-".
-func readPath(path string) (results []compare.Sample, warnings []string, err error) {
+func readPath(path string) (s compare.Input, warnings []string, err error) {
 	file, n, err := cutRunNumber(path)
 	if err != nil {
-		return nil, nil, err
+		return s, nil, err
 	}
 	set, err := readLaunches(file, false, nil)
-	all := slices.Concat(sliceutil.Map(set.Files, func(f File) []compare.Sample { return f.launches.samples })...)
-	if n == 0 {
-		return all, set.Warnings, err
+	var losses []record.Result
+	for _, f := range sliceutil.Pointers(set.Files) {
+		s.Samples, losses = append(s.Samples, f.launches.samples...), append(losses, f.launches.losses...)
 	}
-	results = nthRun(all, n)
-	if err == nil && len(all) > 0 && len(results) == 0 {
-		err = fmt.Errorf("%s: it holds fewer than %d runs", file, n)
+	if n > 0 && len(s.Samples) > 0 {
+		if s.Samples = nthRun(s.Samples, n); s.Samples == nil {
+			return s, set.Warnings, cmp.Or(err, fmt.Errorf("%s: it holds fewer than %d runs", file, n))
+		}
+		losses = sliceutil.Filter(losses, func(r record.Result) bool { return r.Run == s.Samples[0].Run })
 	}
-	return results, set.Warnings, err
+	s.LostNodes = sliceutil.Map(losses, func(r record.Result) string { return textfmt.Hostlist(r.Incident.Nodes) + ": " + r.Error })
+	return s, set.Warnings, err
 }
 
 // cutRunNumber splits FILE#N. It returns path and 0 if path exists or does not have that form.

@@ -47,6 +47,11 @@ func NewIncident(kind IncidentKind, at time.Time, why string, nodes ...string) R
 // IsIncident reports whether r is not a measurement, but an Incident.
 func (r Result) IsIncident() bool { return r.Incident != nil }
 
+// IsLoss reports whether r says that its command went on without some nodes or GPUs.
+func (r Result) IsLoss() bool {
+	return r.IsIncident() && slices.Contains([]IncidentKind{NodesDead, NodesDropped, GPUsMissing}, r.Incident.Kind)
+}
+
 // WithoutIncidents returns the measurements among results, and does not change its argument.
 func WithoutIncidents(results []Result) []Result {
 	if !hasAny(results, func(r *Result) bool { return r.Incident != nil }) {

@@ -43,6 +43,8 @@ type Stated struct {
 	Crash string `json:"crash,omitempty"`
 	// Silent is true if the launch reported no error, and Crash only says that the test stopped before the next one began.
 	Silent bool `json:"silent,omitempty"`
+	// WrongSummary is true if the summary reports wrong data that no row shows. Crash then says so.
+	WrongSummary bool `json:"wrong_summary,omitempty"`
 	// The sizes that the test planned, as -b, -e, -i and -f of nccl-tests. They are present only if it is cut or lacks some.
 	MinBytes   int64 `json:"min_bytes,omitempty"`
 	MaxBytes   int64 `json:"max_bytes,omitempty"`

@@ -60,7 +60,7 @@ func (w *testRun) resolveState(blk *finished, run *runRows) {
 	}
 	w.resolveCrash(blk, failure)
 	if w.State == parser.Complete && w.Failed && !slices.ContainsFunc(run.rows, showsDifference) {
-		w.crash = "the summary reports wrong data that no row shows"
+		w.crash, w.hasWrongSummary = "the summary reports wrong data that no row shows", true
 	}
 	if w.Rows > 0 && w.State == parser.NoSummary && failure != "" {
 		w.EndedBy = failure

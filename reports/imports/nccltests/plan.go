@@ -15,7 +15,7 @@ func (w *testRun) shortfall(blk *block, run *runRows) (s record.Stated) {
 		return !slices.ContainsFunc(r.halves[:], func(h half) bool { return h.present && !h.time.OK })
 	})
 	s.Cut = w.State == parser.NoSummary || w.State == parser.Hang || w.State == parser.Failed
-	s.Crash, s.Silent = w.crash, w.isSilent
+	s.Crash, s.Silent, s.WrongSummary = w.crash, w.isSilent, w.hasWrongSummary
 	lacksRows := w.State == parser.Partial || w.State == parser.Complete && int64(timed) < plan.sizeCount()
 	if (s.Cut || lacksRows) && plan.max > 0 {
 		s.MinBytes, s.MaxBytes, s.StepBytes, s.StepFactor = max(plan.min, 0), plan.max, max(plan.step, 0), max(plan.factor, 0)

@@ -21,11 +21,12 @@ import (
 // testRun is a run while it is being worked out.
 type testRun struct {
 	parser.TestRun
-	opInferred    bool   // Op follows from the numbers alone
-	unequalRanks  int    // the ranks of all groups, if these differ in size
-	crash         string // see record.Stated
-	isSilent      bool   // see record.Stated
-	launchedNodes int    // if RanksFrom is FromEnvironment; 0 if unknown
+	opInferred      bool   // Op follows from the numbers alone
+	unequalRanks    int    // the ranks of all groups, if these differ in size
+	crash           string // see record.Stated
+	isSilent        bool   // see record.Stated
+	hasWrongSummary bool   // see record.Stated
+	launchedNodes   int    // if RanksFrom is FromEnvironment; 0 if unknown
 }
 
 // emitRun emits one of the runs of a block and its records. beside is the number of runs in the block.
