@@ -116,3 +116,22 @@ func TestACertificateNamesWhatItHasExamined(t *testing.T) {
 		}
 	}
 }
+
+func TestAmendingTwiceListsAFindingOnce(t *testing.T) {
+	example, err := filepath.Abs("../../docs/examples/acceptance")
+	must(t, err)
+	t.Chdir(t.TempDir())
+	clitest.WriteFile(t, "dcgm/gpu002.txt", dcgmOutput("Fail"))
+	runHere(t, "report "+example+" dcgm --certificate once")
+	runHere(t, "report once dcgm --certificate twice")
+	var counts [][4]int
+	for _, dir := range []string{"once", "twice"} {
+		var r accept.Report
+		text, _ := os.ReadFile(filepath.Join(dir, "report.json"))
+		must(t, json.Unmarshal(text, &r))
+		counts = append(counts, [4]int{len(r.Nodes[2].Findings), len(r.Failures), len(r.Causes), len(r.Covered)})
+	}
+	if counts[0] != counts[1] {
+		t.Errorf("findings, failures, causes and what is covered: %v, and then %v", counts[0], counts[1])
+	}
+}

@@ -27,10 +27,10 @@ func (r *Report) Amend(a Amendment) {
 	before, verdictBefore, hadCauses := r.Statuses(), r.Verdict, len(r.Causes) > 0
 	added, strangers := r.addFindings(a)
 	r.addCauses(added)
-	r.dropExamined(added)
+	r.dropExamined()
 	r.addToHealth(added)
 	if len(a.Files) > 0 {
-		r.Covered = append(r.Covered, "the files "+strings.Join(textfmt.PrintableAll(a.Files), ", "))
+		r.Covered = textfmt.AppendUnique(r.Covered, "the files "+strings.Join(textfmt.PrintableAll(a.Files), ", "))
 	}
 	r.Verdict = worstOf(r.Verdict, r.overallVerdict())
 	c := &r.Conclusion
@@ -76,10 +76,17 @@ func rowOf(label, text string) [][2]string {
 // addFindings gives the nodes their findings and statuses. It returns the findings that it has added, and the nodes of the others.
 func (r *Report) addFindings(a Amendment) (added []record.Finding, strangers []string) {
 	byNode, given := map[string][]record.Finding{}, map[string]NodeStatus{}
+	stored := map[string][]record.Finding{"": r.Set}
 	for _, n := range r.Nodes {
-		byNode[n.Node] = nil
+		byNode[n.Node], stored[n.Node] = nil, n.Findings
 	}
 	for _, f := range a.Findings {
+		saysSame := func(g record.Finding) bool {
+			return g.ID == f.ID && g.Subject == f.Subject && g.Verdict == f.Verdict && g.Got == f.Got
+		}
+		if slices.ContainsFunc(stored[f.Node], saysSame) { // as when a file is given again
+			continue
+		}
 		own, isNode := byNode[f.Node]
 		f.Explained = f.Verdict == record.Fail
 		switch {

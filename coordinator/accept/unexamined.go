@@ -139,31 +139,28 @@ const (
 	dcgmPart   = "DCGM's tests"
 )
 
-// dropExamined removes from the lists of what was not examined the parts that found covers. If it covers only some nodes, they name
-// the others.
-func (r *Report) dropExamined(found []record.Finding) {
+// dropExamined removes from the lists of what was not examined the parts that the nodes' findings cover. If they cover only some nodes,
+// the lists name the others.
+func (r *Report) dropExamined() {
 	for part, id := range map[string]string{opticsPart: findingid.RDMAModule, dcgmPart: findingid.GPUDiag} {
-		isExamined := map[string]bool{}
-		for _, f := range found {
+		examines := func(f record.Finding) bool {
 			isJudged := f.Verdict != record.Unknown && f.Verdict != record.NA
-			if f.ID == id && isJudged && f.State != record.HealthWatch {
-				isExamined[f.Node] = true
-			}
-		}
-		if len(isExamined) == 0 {
-			continue
+			return f.ID == id && isJudged && f.State != record.HealthWatch
 		}
 		var others []string
 		for _, n := range r.Nodes {
-			if !isExamined[n.Node] {
+			if !slices.ContainsFunc(n.Findings, examines) {
 				others = append(others, n.Node)
 			}
+		}
+		if len(others) == len(r.Nodes) {
+			continue
 		}
 		for _, list := range []*[]string{&r.NotExamined, &r.Screen.NotExamined} {
 			i := slices.IndexFunc(*list, func(entry string) bool { return strings.HasPrefix(entry, part) })
 			if i >= 0 && others == nil {
 				*list = slices.Delete(*list, i, i+1)
-			} else if i >= 0 && !strings.HasPrefix((*list)[i], part+" on ") { // an earlier amendment may have covered those
+			} else if i >= 0 {
 				(*list)[i] = part + " on " + textfmt.Hostlist(others)
 			}
 		}
