@@ -139,8 +139,8 @@ func TestGateOnLogs(t *testing.T) {
 		{"one launch crashes before its first row", same, in(1, hang), exitFound, ""},
 		{"one launch crashes, and then hangs", same, in(1, both(stop, then(crash+timeLimit))), exitFound, ""},
 		{"one launch is killed", same, in(1, both(stop, then("srun: error: gpu01: task 1: Killed\n"))), exitFound, ""},
-		{"one launch runs out of time", same, in(1, outOfTime), exitOK, ""},
-		{"which its other ranks report", same, in(1, both(stop, then(timeLimit+crash))), exitOK, ""},
+		{"one launch runs out of time", same, in(1, outOfTime), exitFail, ""},
+		{"which its other ranks report", same, in(1, both(stop, then(timeLimit+crash))), exitFail, ""},
 		{"a crash follows the time limit of another launch", same,
 			both(in(2, crashes), in(1, then(timeLimit))), exitFound, ""},
 		{"only the baseline crashes", in(1, crashes), same, exitOK, ""},
@@ -310,7 +310,7 @@ func TestGateDoesNotPassALogThatStops(t *testing.T) {
 		}
 	}
 	expectGate(t, "a silent stop", exitFail, "", "whole", "silent")
-	expectGate(t, "a time limit", exitOK, "", "whole", "limit")
+	expectGate(t, "a time limit", exitFail, "", "whole", "limit")
 	expectGate(t, "a time limit excuses no silent stop", exitFail, "", "limit", "silent")
 	expectGate(t, "nor does one in another log", exitFail, "", "limit", "both")
 	expectGate(t, "both stop alike", exitOK, "", "old=silent", "new=silent")

@@ -107,7 +107,7 @@ type fleetOfFiles struct {
 	healthy func(node, partner string) string
 	faulty  string
 	isSet   bool
-	// Commands that judge have "". The others pass whatever they read, and print this mark if that includes the fault.
+	// Commands that judge have "". The others give no verdict, and print this mark if they have read the fault.
 	commands map[string]string
 }
 
@@ -169,7 +169,8 @@ func TestEveryCommandReadsEveryShape(t *testing.T) {
 				}
 				line := strings.NewReplacer("DIR", dir, "GOOD", good, "OUT", filepath.Join(t.TempDir(), "out.jsonl")).Replace(command)
 				out, errs, got := runHere(t, line)
-				if mark != "" && got == exitOK && strings.Contains(out+errs, mark) {
+				refuses := got == exitFail && strings.HasPrefix(command, "profile learn")
+				if mark != "" && (got == exitOK || refuses) && strings.Contains(out+errs, mark) {
 					got = exitFound
 				}
 				if got != want {

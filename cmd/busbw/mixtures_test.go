@@ -368,6 +368,9 @@ func TestCompareEndsAsReportOnARunThatFailed(t *testing.T) {
 	clitest.WriteFile(t, "excerpt.log", excerpt)
 	clitest.WriteFile(t, "crash.log", excerpt+"srun: error: gpu1: task 1: Segmentation fault (core dumped)\n")
 	clitest.WriteFile(t, "late.log", whole+"srun: error: gpu1: task 1: Segmentation fault (core dumped)\n")
+	clitest.WriteFile(t, "killed.log", excerpt+"Killed\n")
+	clitest.WriteFile(t, "oom.log", excerpt+"job.sh: line 5:  4711 Killed                  ./all_reduce_perf -b 8\n")
+	clitest.WriteFile(t, "helper.log", whole+"job.sh: line 9:  4712 Killed                  nvidia-smi dmon\n")
 	clitest.WriteFile(t, "wrong.log", strings.Replace(whole, ": 0 OK", ": 2 FAILED", 1))
 	runHere(t, "import -o wrong.jsonl wrong.log")
 
@@ -388,8 +391,12 @@ func TestCompareEndsAsReportOnARunThatFailed(t *testing.T) {
 
 	for file, want := range map[string]int{
 		"good.log": exitOK, "excerpt.log": exitOK, "crash.log": exitFound, "late.log": exitFound, "wrong.log": exitFound,
-		"wrong.jsonl": exitFound, "dead.jsonl": exitFail, "short.jsonl": exitFail,
+		"wrong.jsonl": exitFound, "dead.jsonl": exitFail, "short.jsonl": exitFail, "killed.log": exitFound, "oom.log": exitFound,
+		"helper.log": exitOK,
 	} {
+		if _, errs, status := runHere(t, "profile learn "+file); (status != exitOK) != (want == exitFound) {
+			t.Errorf("profile learn %s: status %d\n%s", file, status, errs)
+		}
 		for _, command := range []string{"report " + file, "compare good.log " + file, "compare " + file + " good.log"} {
 			if out, errs, status := runHere(t, command); status != want {
 				t.Errorf("%s: status %d, want %d\n%s%s", command, status, want, closingLines(out), errs)
@@ -415,6 +422,10 @@ func TestToolOutputPassesNoDoubtfulLog(t *testing.T) {
 		callsPassed := regexp.MustCompile(`(?m)^status +passed`).MatchString(out)
 		if status != exitOK || !strings.Contains(out, "result      "+c.want) || callsPassed != (c.want == "PASS:") {
 			t.Errorf("%s: status %d\n%s", name, status, closingLines(out))
+		}
+		out, _, status = runHere(t, "report --profile hgx-h100-ndr "+m.dir)
+		if (status == exitOK) != (name == "healthy") || regexp.MustCompile(`(?m)^status +passed`).MatchString(out) != (status == exitOK) {
+			t.Errorf("%s, by a profile: status %d\n%s", name, status, closingLines(out))
 		}
 	}
 }

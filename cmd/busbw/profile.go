@@ -180,8 +180,8 @@ func profileLearn() *cobra.Command {
 		Long: `Derive a profile from the results of busbw run, pairs or accept on healthy nodes,
 or from their logs of nccl-tests. A directory stands for the same files as in report.
 Each limit is the median of the measurements that it will judge, minus an
-allowance for noise of at least --margin. Results whose pair tests flag a node
-are refused, and so is an acceptance that failed or missed a limit. Noisy
+allowance for noise of at least --margin. A run that failed is refused, as is an
+acceptance that failed or missed a limit, and results whose pair tests flag a node. Noisy
 measurements, and an acceptance that left nodes unverified, cause a warning.`,
 		Example: "  busbw profile learn acceptance/TIME-ID --name mine > mine.yaml",
 		Args:    needsArgs("a results file"),
@@ -236,8 +236,9 @@ func recordsToLearn(set *inputs.Set) (all []record.Result, warnings []string, er
 		} else {
 			all = append(all, inputs.Storable(file.Records, file.Text)...)
 		}
-		if _, failure := file.Results(); failure != "" {
-			warnings = append(warnings, file.Path+": a job failed (see busbw report): "+textfmt.SanitizeText(failure))
+		if why := failureOfReference(&file); why != "" {
+			return nil, nil, fmt.Errorf("%s: a job failed (%s), so its rates are no reference; see busbw report, and leave that file out",
+				file.Path, textfmt.SanitizeText(why))
 		}
 		for _, a := range slices.Concat(file.Text.Attachments.Accepted, file.Beside) {
 			if isNoReference(&a) {
@@ -248,6 +249,16 @@ func recordsToLearn(set *inputs.Set) (all []record.Result, warnings []string, er
 		}
 	}
 	return all, warnings, nil
+}
+
+// failureOfReference returns the error or the wrong data that a run or a log shows, or "".
+func failureOfReference(file *inputs.File) string {
+	why, _ := file.Fault()
+	results, _ := file.Results()
+	if i := slices.IndexFunc(results, func(r record.Result) bool { return r.Verb == record.RunVerb && r.Error != "" }); i >= 0 {
+		return cmp.Or(why, results[i].Error)
+	}
+	return why
 }
 
 // isNoReference reports whether an acceptance failed or missed a limit.

@@ -47,7 +47,7 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 	}
 	if hasResults {
 		noteRunning(errs, args, set)
-		v := f.judgeResults(args, set)
+		v := f.judgeResults(args, set, others.hasToolOutput)
 		// The limits of a pair test replace those that it has stored, but hide no other fault.
 		addsFault := !v.OK() && !(isPairTest(set) && f.judgesPairs()) && !(measured != nil && parts[0].Failed())
 		if measured == nil {
@@ -86,6 +86,9 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 		for _, a := range sliceutil.Pointers(set.Attachments.Accepted) {
 			nodes.Add(nil, accept.StatusesOf(a))
 		}
+		if measured := parts[:len(parts)-1]; slices.ContainsFunc(measured, hasGap) {
+			nodes.WithholdPasses()
+		}
 		r.end.Status = nodes.Describe()
 		if r.end.OK() && verdict.DoubtOfPass(parts) != "" {
 			r.end.Status = "" // it would be that of the tool output alone
@@ -93,6 +96,8 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 	}
 	return r, nil
 }
+
+func hasGap(c conclusion.Conclusion) bool { return c.Has(conclusion.Gap) }
 
 // evidenceOfMeasurements returns what the results, logs and pair tables show about single nodes, apart from acceptances.
 func (r *report) evidenceOfMeasurements() *verdict.NodeEvidence {
@@ -151,8 +156,8 @@ func (f *reportFlags) judgePairs(r *report, measured *parse.Input, hasResults bo
 	return err
 }
 
-// judgeResults returns the verdict on the results, logs and stored reports.
-func (f *reportFlags) judgeResults(args []string, set *inputs.Set) verdict.FileVerdict {
+// judgeResults returns the verdict on the results, logs and stored reports. Beside checks that pass, a log's warning must come first.
+func (f *reportFlags) judgeResults(args []string, set *inputs.Set, hasChecks bool) verdict.FileVerdict {
 	for _, file := range set.Files {
 		if f.format == fmtutil.JSONFormat && !file.Text.Own { // it is read like a results file
 			file.Text.Annotate(file.Records)
@@ -165,7 +170,7 @@ func (f *reportFlags) judgeResults(args []string, set *inputs.Set) verdict.FileV
 		}
 	}
 	v := verdict.OfFilesAndSweeps(args, &set.Loaded, f.loadedProfile, sweeps)
-	if set.Ends.HasLogs() && isStandaloneFormat(f.format) {
+	if set.Ends.HasLogs() && (hasChecks || isStandaloneFormat(f.format)) {
 		v.Conclusion = *v.Standalone()
 	}
 	return v

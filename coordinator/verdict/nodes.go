@@ -130,6 +130,16 @@ func (e *NodeEvidence) AddFailedJob(path, why string, hosts []string) {
 	e.addMiss(f, append(hosts, e.Known.InPath(path))...)
 }
 
+// WithholdPasses leaves unverified the nodes that pass, if the measurements have a gap that is charged to no node.
+func (e *NodeEvidence) WithholdPasses() {
+	if slices.ContainsFunc(e.Statuses, func(s accept.NodeStatus) bool { return s.Status != accept.Passed }) {
+		return
+	}
+	for i := range e.Statuses {
+		e.Statuses[i].Status = accept.Unverified
+	}
+}
+
 // Describe returns the status of each node that any input gives one, as a line.
 func (e *NodeEvidence) Describe() string {
 	return accept.DescribeStatuses(accept.WorstStatuses(e.Statuses))

@@ -98,13 +98,13 @@ func (g *gap) judgeCrashes(baseline, variant []Sample, ops map[string]bool) {
 }
 
 // countStops counts as crashed the launches of an operation whose logs stop, without an error, before the sizes that others reach.
-func countStops(results []Sample, op string, isStop func(*Sample) bool) (c crashes) {
+func countStops(results []Sample, op string) (c crashes) {
 	reached, isCut, largest := map[launchID]int64{}, map[launchID]bool{}, int64(0)
 	for i := range results {
 		if r := &results[i]; r.Op == op && r.Stated != nil && crashOf(r) == "" {
 			launch := launchID{r.Run, r.Launch}
 			reached[launch], largest = max(reached[launch], r.Bytes), max(largest, r.Bytes)
-			isCut[launch] = isStop(r)
+			isCut[launch] = r.Stated.Cut && r.LogFailure() == ""
 		}
 	}
 	for launch, size := range reached {
@@ -115,19 +115,11 @@ func countStops(results []Sample, op string, isStop func(*Sample) bool) (c crash
 	return c
 }
 
-// judgeStops describes the launches of a variant that may have hung within their tables, or returns "". A time limit explains one,
-// but only if the logs state it.
+// judgeStops describes the launches of a variant that may have hung within their tables, or returns "". A log that states a time limit is a
+// gap anyway.
 func judgeStops(baseline, variant []Sample, ops map[string]bool) string {
-	isCut := func(r *Sample) bool { return r.Stated.Cut }
-	isSilent := func(r *Sample) bool { return isCut(r) && r.LogFailure() == "" }
 	for _, op := range slices.Sorted(maps.Keys(ops)) {
-		own, theirs := countStops(variant, op, isCut), countStops(baseline, op, isCut)
-		mayHang := own.crashed > 1 && own.mayExceed(theirs)
-		if !mayHang {
-			own, theirs = countStops(variant, op, isSilent), countStops(baseline, op, isSilent)
-			mayHang = own.mayExceed(theirs)
-		}
-		if mayHang {
+		if own, theirs := countStops(variant, op), countStops(baseline, op); own.mayExceed(theirs) {
 			return fmt.Sprintf("stops within its table in %d of %d launches of %s, and the baseline in %d of %d",
 				own.crashed, own.launches, textfmt.SanitizeCell(op), theirs.crashed, theirs.launches)
 		}

@@ -28,17 +28,27 @@ func faultsOf(sides []Input, o CompareOptions) (faults []conclusion.Reason) {
 		for _, text := range s.LostNodes {
 			add(conclusion.Gap, text)
 		}
-		if o.Gated { // it weighs the variant's crashes against the baseline's
-			continue
-		}
-		if kind, text := earlyEndOf(s.Samples); text != "" {
-			add(kind, text)
+		if !o.Gated {
+			if kind, text := earlyEndOf(s.Samples); text != "" {
+				add(kind, text)
+			}
+		} else if text := cancellationOf(s.Samples); text != "" { // the gate itself weighs crashes against the baseline's
+			add(conclusion.Gap, text)
 		}
 	}
 	return faults
 }
 
 func hasWrongSummary(r Sample) bool { return r.Stated != nil && r.Stated.WrongSummary }
+
+// cancellationOf returns why a log failed without a crash, as at the time limit after a hang, or "".
+func cancellationOf(samples []Sample) string {
+	i := slices.IndexFunc(samples, func(r Sample) bool { return r.LogFailure() != "" })
+	if i < 0 || slices.ContainsFunc(samples, func(r Sample) bool { return crashOf(&r) != "" }) {
+		return ""
+	}
+	return samples[i].LogFailure()
+}
 
 // earlyEndOf returns the worst way in which a launch ended early, or "". A log that merely stops is an excerpt.
 func earlyEndOf(samples []Sample) (kind conclusion.Kind, text string) {

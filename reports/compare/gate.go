@@ -60,6 +60,8 @@ func ApplyGate(c *Comparison, by float64) Gate {
 	case d != nil:
 		g.leaveUndecided(d.why, d.next)
 		g.nameFasterFiles(c, d.slow, threshold)
+	case !end.OK():
+		g.Undecided = end.Reason()
 	default:
 		g.Hidden = c.hiddenLossText(threshold)
 		end.Note = textfmt.Clauses(g.Hidden, end.Note)

@@ -173,14 +173,14 @@ func TestSmallClearLossHidesNoLargeOne(t *testing.T) {
 	}
 }
 
-// A stated time limit explains one log that stops within its table, but not two.
+// A time limit is how a hang usually ends.
 func TestStoppedLaunchesAreNoPass(t *testing.T) {
 	const timeLimit = "CANCELLED DUE TO TIME LIMIT"
 	for _, c := range []struct {
 		stopped   int
 		message   string
 		undecided bool
-	}{{0, "", false}, {1, "", true}, {2, "", true}, {1, timeLimit, false}, {2, timeLimit, true}} {
+	}{{0, "", false}, {1, "", true}, {2, "", true}, {1, timeLimit, true}, {2, timeLimit, true}} {
 		stopped, undecided := c.stopped, c.undecided
 		variant := slices.DeleteFunc(loggedTest("all_reduce", record.Stated{}, 1, 2), func(r record.Result) bool {
 			return r.Launch < stopped && r.Bytes > 1<<20
@@ -189,7 +189,7 @@ func TestStoppedLaunchesAreNoPass(t *testing.T) {
 			variant[i].Stated = &record.Stated{Cut: variant[i].Launch < stopped, Failure: c.message}
 		}
 		sides := []Side{{Label: "a", Results: loggedTest("all_reduce", record.Stated{}, 1, 2)}, {Label: "b", Results: variant}}
-		g := ApplyGate(mustCompare(t, sides, CompareOptions{Margin: 0.02}), 0.05)
+		g := ApplyGate(mustCompare(t, sides, CompareOptions{Margin: 0.02, Gated: true}), 0.05)
 		if g.Conclusion.Failed() || (g.Undecided != "") != undecided {
 			t.Errorf("%d launches stop with %q: regressions %q, undecided %q", stopped, c.message, g.Regressions, g.Undecided)
 		}

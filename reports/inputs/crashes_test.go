@@ -97,8 +97,8 @@ func TestEveryFailedLaunchIsACrash(t *testing.T) {
 				g := compare.ApplyGate(c, 0.05)
 				contradicts := g.Regressions == nil && strings.Contains(g.Conclusion.Behind, " failed")
 				crashed := launch.crashed || oneFile && launch.log == cutLog // the next test begins, so the log was not merely cut
-				mayHang := !crashed && (launch.log == cutLog || n.after > 1 && launch.log == cutLog+timeLimit)
-				isUndecided := n.after > n.before && mayHang || n.after > 0 && crashed && !n.exceeds
+				mayHang, isCancelled := !crashed && launch.log == cutLog, strings.HasSuffix(launch.log, timeLimit) && !crashed
+				isUndecided := n.after > n.before && mayHang || n.after > 0 && (isCancelled || crashed && !n.exceeds)
 				if (g.Regressions != nil) != (crashed && n.exceeds) || (g.Undecided != "") != isUndecided || contradicts || len(c.Differ) > 0 {
 					t.Errorf("%s, %d against %d, one file %t: regressions %q, undecided %q, findings %q, differs %v",
 						name, n.after, n.before, oneFile, g.Regressions, g.Undecided, g.Conclusion.Behind, c.Differ)

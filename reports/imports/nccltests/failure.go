@@ -32,6 +32,7 @@ const (
 	failCompletion
 	failConnect
 	failLauncher
+	failKilled  // the shell reports SIGKILL
 	failSlurm   // an error of Slurm that does not say that anything has ended, such as a missing working directory
 	failSSH     // ssh did not reach a host, and a launcher may try again
 	failRefused // a refused connection of any other program
@@ -89,6 +90,7 @@ var failureMessages = []struct {
 	{"RTE has lost communication", failLauncher, ""},
 	{"CANCELLED AT", failLauncher, ""},
 	{"(core dumped)", failSegv, ""},
+	{"Killed", failKilled, "find what killed the test; if the host ran out of memory, the kernel log says so"},
 	{"ssh: connect to host", failSSH, "check that the node is up, and that its sshd is running"},
 	{"ssh: Could not resolve hostname", failSSH, "check the name of the node"},
 	{"Permission denied (publickey", failSSH, ""},
@@ -151,7 +153,15 @@ var (
 // namesFailedProgram reports whether a line is a message of the shell or the loader, which looks like the test's command.
 func namesFailedProgram(t []byte) bool {
 	return contains(t, "_perf") &&
-		contains(t, "Segmentation fault", "[Errno ", "(core dumped)", "error while loading", "No such file", "not found")
+		contains(t, "Segmentation fault", "[Errno ", "(core dumped)", " Killed ", "error while loading", "No such file", "not found")
+}
+
+// isHarmless reports whether a line has the words of a failure, but is none of the test. A script may kill its own helpers.
+func isHarmless(kind failureKind, t []byte) bool {
+	if kind == failKilled {
+		return strings.TrimSpace(string(t)) != "Killed" && !namesFailedProgram(t)
+	}
+	return kind == failRefused && nccllog.IsFailedAttempt(string(t))
 }
 
 // parseFailure handles a line that reports a failure, and reports whether t was one.
@@ -177,7 +187,7 @@ func (s *Reader) parseFailure(t []byte) bool {
 		return false
 	}
 	for _, message := range failureMessages {
-		if !contains(t, message.text) || message.kind == failRefused && nccllog.IsFailedAttempt(string(t)) {
+		if !contains(t, message.text) || isHarmless(message.kind, t) {
 			continue
 		}
 		who, host := "", ""
