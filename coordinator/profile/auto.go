@@ -62,7 +62,9 @@ func (p *Profile) fromHardware(found Found) *Profile {
 		}
 	}
 	if out.NICs != nil && out.NICs.Fabric != tcpFabric {
-		groups = append(groups, pairGroup(out.NICs.network()))
+		if !found.inSoftware {
+			groups = append(groups, pairGroup(out.NICs.network()))
+		}
 		if !p.isOrdered() {
 			title = append(title, describeNetwork(out.NICs.network()))
 		}

@@ -158,3 +158,10 @@ func TestEachMissingKindOfLimitIsUnknown(t *testing.T) {
 	expectThat(t, "all kinds", "", missing(Profile{AsFound: true, GPUs: &GPUs{}, Limits: all}))
 	expectThat(t, "a stated profile", "", missing(Profile{}), new(Profile).Origin(), (*Profile)(nil).Origin())
 }
+
+func TestAutoHoldsSoftRoCEToNoLineRate(t *testing.T) {
+	node := board("", 0, 1, 25)
+	expectThat(t, "an adapter", "[pair/:22.5]", limitValues(NewAuto().For(FoundInTopologies([]record.Topology{node, node}))))
+	node.NICs[0].Name = "rxe0"
+	expectThat(t, "the CPU sets its rate", "[]", limitValues(NewAuto().For(FoundInTopologies([]record.Topology{node, node}))))
+}

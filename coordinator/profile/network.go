@@ -76,6 +76,7 @@ type Found struct {
 
 	fewestCards int  // see FewestCards
 	overTCP     bool // no node has an RDMA device
+	inSoftware  bool // all nodes have only Soft-RoCE or Soft-iWARP, whose rate is that of a CPU
 
 	portsAtOnce int // the most ports of a node that a pair test loads together
 }
@@ -96,6 +97,7 @@ func FoundInTopologies(nodes []record.Topology) Found { return FoundInChecks(nod
 func FoundInChecks(nodes []record.Topology, checked []record.NodeFacts) Found {
 	nodes = sliceutil.Map(nodes, withIdleFunctionsUp)
 	found := Found{down: downOnAll(nodes), overTCP: len(nodes) > 0 && sliceutil.All(nodes, hasOnlyInterfaces)}
+	found.inSoftware = len(nodes) > 0 && sliceutil.All(nodes, hasOnlySoftwareRDMA)
 	var networks []record.Network
 	byModel := map[string][]gpuSet{}
 	for i := range nodes {
@@ -118,6 +120,11 @@ func FoundInChecks(nodes []record.Topology, checked []record.NodeFacts) Found {
 	found.admitMixedCards(nodes, builds)
 	found.portsAtOnce = cmp.Or(found.gpus.count, maxPorts) // one for each rank
 	return found
+}
+
+func hasOnlySoftwareRDMA(t record.Topology) bool {
+	devices := sliceutil.Filter(t.NICs, func(x record.NIC) bool { return x.RDMA })
+	return len(devices) > 0 && sliceutil.All(devices, func(x record.NIC) bool { return hardware.IsSoftwareRDMA(x.Name) })
 }
 
 // FoundInResults returns the hardware that results record. Logs have no network, and older pair tests only the rate of a port.
