@@ -317,13 +317,15 @@ func halfPod() *Platform {
 	return &p
 }
 
+const gh200Product = "NVIDIA GH200 480GB"
+
 // sriovPod returns a pod with a GH200 and a virtual function of each of two ports, in an RDMA namespace of its own
 // (https://github.com/NVIDIA/nccl/issues/1579). The addresses are made up.
 func sriovPod() *Platform {
 	function := Card{"MT4126", "28.39.2048", "MT_0000000838", 0x101e, "200 Gb/sec (4X HDR)", true, 5, 16}
 	return &Platform{
 		Name: "pod-gh200", Title: "a pod with a GH200 and 2 virtual functions", Limit: record.MemoryLimit, CPU: CPU{"", []string{"0-71"}},
-		GPU: GPU{Product: "NVIDIA GH200 480GB", Device: 0x2342, CC: 90, MiB: 97871, Gen: 4, Watts: 900, MHz: 1980, RemoteEnd: "fabric=- c2c=1"},
+		GPU: GPU{Product: gh200Product, Device: 0x2342, CC: 90, MiB: 97871, Gen: 4, Watts: 900, MHz: 1980, RemoteEnd: "fabric=- c2c=1"},
 		Slots: []Slot{
 			{"0009:00:00.0", 0, []string{"0009:01:00.0"}, nil, false},
 			{"0000:00:00.0", 0, nil, []NIC{{"mlx5_6", "0000:01:01.0", "net1", function}}, false},

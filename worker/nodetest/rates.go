@@ -40,6 +40,8 @@ func modelledGPUs() map[string]gpuRates {
 		// Published (MLE): 746 GB/s between GPUs. Assumption: NVLink-C2C carries 80 % of 450 GB/s per direction, which
 		// two GPUs divide.
 		gb200.GPU.Product: {nvlink: 746, host: 180, memory: memoryShare * 8000},
+		// Published (NVIDIA/nvbandwidth#23): its slower direction reaches 65 % of the 450 GB/s of NVLink-C2C.
+		gh200Product: {host: 0.65 * 450, memory: memoryShare * 4000},
 		// Assumption: as on their predecessors, except for the B300's PCIe 6.
 		b300Product:  {nvlink: 746, host: pcie6GBps, memory: memoryShare * 8000},
 		gb300Product: {nvlink: 746, host: 180, memory: memoryShare * 8000},
