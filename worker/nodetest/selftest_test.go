@@ -320,7 +320,7 @@ func requireAllSelftests(t *testing.T) {
 // A fault that only the default run has is avoided by trial.
 func TestSelftestFindsASettingForTheDefaultRun(t *testing.T) {
 	t.Parallel()
-	m := selftestMachine(1, "FAKECUDA_FAIL=cuGraphLaunch:60:-2")
+	m := selftestMachine(1, "FAKECUDA_FAIL=cuGraphLaunch:300:-2") // more launches than the layer "graphs" makes
 	code, out, errs := run(t, m, "selftest", "--local", "1x2", "-e", "256K")
 	if code != 3 || statuses(out) != "ppppppppF" {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
