@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"busbw/coordinator/profile"
+	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
 )
 
@@ -118,4 +119,51 @@ func TestNCCLMustReachHalfOfTheNativeEngine(t *testing.T) {
 	}
 	limited.Profile = &profile.Profile{Limits: []profile.Limit{{Test: "all_reduce", Scope: record.GlobalScope}}}
 	expectThat(t, "other links, or a limit", "[] []", missedBy(overSockets), missedBy(limited))
+}
+
+func TestWhichLinksCountAsFast(t *testing.T) {
+	hosts := []string{"a", "b"}
+	within := func(limit string) *record.Result {
+		r := allReduceOn(record.NCCLEngine, hosts, 1, 100, 100)
+		r.Limit = &record.Limit{Name: limit, GBps: 450}
+		return &r
+	}
+	between := func(transports string) *record.Result {
+		r := allReduceOn(record.NCCLEngine, hosts, 2, 100)
+		r.Effective = map[string]string{record.NCCLTransports: transports}
+		return &r
+	}
+	expectThat(t, "NVLink and PCIe", "true false", usesFastLinks(within(record.NVLinkLimit)), usesFastLinks(within(record.PCIeLimit)))
+	expectThat(t, "RDMA, sockets, and a path that no log shows", "true false false",
+		usesFastLinks(between("NET/IB/0/GDRDMA")), usesFastLinks(between("NET/Socket/0")), usesFastLinks(between("")))
+}
+
+func TestAProfileReplacesTheReferenceOfANode(t *testing.T) {
+	r := allReduceOn(record.NCCLEngine, []string{"a"}, 1, 100)
+	r.Limit = &record.Limit{Name: record.NVLinkLimit, GBps: 450}
+	applies := func(scope string) bool {
+		in := Input{Profile: &profile.Profile{Limits: []profile.Limit{{Test: "all_reduce", Scope: scope, AtLeast: 5}}}}
+		_, exists := in.nodeReference(&r)
+		return exists
+	}
+	expectThat(t, "a limit within a node, and one between nodes", "false true", applies(record.IntraScope), applies(record.GlobalScope))
+}
+
+func TestALinkWithoutARateIsNoReference(t *testing.T) {
+	_, exists := newReference(hostCopy, record.OverPCIe, 0)
+	expectThat(t, "a limit of 0 would pass any copy", "false", exists)
+}
+
+// PCIe Gen3 x4 carries 3.94 GB/s.
+func TestWhichSlotIsInDoubt(t *testing.T) {
+	inDoubt := func(p *profile.Profile, cardShare, gbps float64) bool {
+		r := hostToDeviceResult("a", 0, gbps)
+		gpu, _ := devicesOf(&r)
+		f := record.Finding{ID: findingid.PCIeLink, Node: "a", Device: gpu, Slot: &record.Slot{GTs: 8, Lanes: 4, CardShare: cardShare}}
+		return (&Input{Profile: p, Results: []record.Result{r}}).isSlowSlot(f)
+	}
+	lenient := &profile.Profile{Limits: []profile.Limit{{Test: "host to device", AtLeast: 3, Unit: "GB/s", Source: "a test"}}}
+	expectThat(t, "a quarter of the card's rate, and half", "true false", inDoubt(nil, 0.25, 3.3), inDoubt(nil, 0.5, 3.3))
+	expectThat(t, "a copy is faster than the slot", "false", inDoubt(nil, 0.25, 4.1))
+	expectThat(t, "a profile limits the copies", "false", inDoubt(lenient, 0.25, 3.3))
 }

@@ -44,3 +44,10 @@ func TestOutcomeFollowsFromItsReasons(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherReasonsReplaceTheOutcome(t *testing.T) {
+	failed := WithVerdict(record.Fail, "a dead port")
+	if other := failed.WithReasons(Reason{Kind: Gap, Text: "a lost log"}); other.ExitStatus() != ExitIncomplete || !failed.Failed() {
+		t.Errorf("the copy says %q, and the original %q", other.Nodes, failed.Nodes)
+	}
+}
