@@ -429,3 +429,28 @@ func TestToolOutputPassesNoDoubtfulLog(t *testing.T) {
 		}
 	}
 }
+
+func TestDoubtfulLogIsChargedToItsNode(t *testing.T) {
+	t.Parallel()
+	logs, ports := mixedKinds()[0], mixedKinds()[1]
+	cut, _, _ := strings.Cut(logs.healthy("gpu1"), "# Out of bounds")
+	const gate = "--profile hgx-h100-ndr "
+	for name, c := range map[string]struct{ flags, log1, log3, ports3, want string }{
+		"cut":                  {gate, cut, logs.healthy("gpu3"), ports.healthy("gpu3"), "passed: gpu2, gpu3"},
+		"cut, and a dead port": {gate, cut, logs.healthy("gpu3"), ports.faulty("gpu3")[0], "passed: gpu2"},
+		"cut, and a slow log":  {gate, cut, logs.faulty("gpu3")[0], ports.healthy("gpu3"), "passed: gpu2"},
+		"cut, no profile":      {"", cut, logs.healthy("gpu3"), ports.faulty("gpu3")[0], "passed: gpu2"},
+		"slow, no profile":     {"", logs.faulty("gpu1")[0], logs.healthy("gpu3"), ports.faulty("gpu3")[0], ""},
+	} {
+		m := &mixture{t: t, dir: t.TempDir()}
+		for node, log := range map[string]string{"gpu1": c.log1, "gpu2": logs.healthy("gpu2"), "gpu3": c.log3} {
+			m.write(node+logs.suffix, log)
+			m.write(node+ports.suffix, ports.healthy(node))
+		}
+		m.write("gpu3"+ports.suffix, c.ports3)
+		out, _, status := runHere(t, "report "+c.flags+m.dir)
+		if got := regexp.MustCompile(`passed: .+`).FindString(out); status == exitOK || got != c.want {
+			t.Errorf("%s: status %d and %q, want %q\n%s", name, status, got, c.want, closingLines(out))
+		}
+	}
+}

@@ -81,23 +81,35 @@ func (f *reportFlags) judgeAll(errs io.Writer, args []string, set *inputs.Set, o
 	}
 	r.end = verdict.OfInputs(parts, unread)
 	if r.checks != nil && len(parts) > 1 {
-		r.addFailedJobs(nodes)
-		nodes.MarkLacking(&r.end)
-		for _, a := range sliceutil.Pointers(set.Attachments.Accepted) {
-			nodes.Add(nil, accept.StatusesOf(a))
-		}
-		if measured := parts[:len(parts)-1]; slices.ContainsFunc(measured, hasGap) {
-			nodes.WithholdPasses()
-		}
-		r.end.Status = nodes.Describe()
-		if r.end.OK() && verdict.DoubtOfPass(parts) != "" {
-			r.end.Status = "" // it would be that of the tool output alone
-		}
+		r.describeNodes(nodes, parts)
 	}
 	return r, nil
 }
 
-func hasGap(c conclusion.Conclusion) bool { return c.Has(conclusion.Gap) }
+// describeNodes sets the status line of a report that has measurements and tool output. The last part is that of the tool output.
+func (r *report) describeNodes(nodes *verdict.NodeEvidence, parts []conclusion.Conclusion) {
+	r.addFailedJobs(nodes)
+	for _, a := range sliceutil.Pointers(r.set.Attachments.Accepted) {
+		nodes.Add(nil, accept.StatusesOf(a))
+	}
+	measured := conclusion.Merge(parts[0], parts[1:len(parts)-1]...)
+	hasDoubt := verdict.DoubtOfPass(parts) != ""
+	if measured.Has(conclusion.Gap, conclusion.Omission) {
+		for _, file := range sliceutil.Pointers(r.set.Files) {
+			if !file.IsOfAcceptance() {
+				nodes.AddUnfinished(file.Path, file.Text, file.Records)
+			}
+		}
+	}
+	if hasDoubt || measured.Has(conclusion.Gap) {
+		nodes.WithholdPasses()
+	}
+	nodes.MarkLacking(&r.end)
+	r.end.Status = nodes.Describe()
+	if r.end.OK() && hasDoubt {
+		r.end.Status = "" // no rule has judged the measurements
+	}
+}
 
 // evidenceOfMeasurements returns what the results, logs and pair tables show about single nodes, apart from acceptances.
 func (r *report) evidenceOfMeasurements() *verdict.NodeEvidence {

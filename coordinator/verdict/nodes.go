@@ -23,6 +23,7 @@ type NodeEvidence struct {
 	Statuses []accept.NodeStatus
 
 	measured, checked []string // the nodes that results or tables name, and those with tool output
+	isCharged         bool     // an input other than tool output keeps some node from passing
 
 	onlyNode string // of the only acceptance, if that has no other
 	fabric   conclusion.Conclusion
@@ -84,6 +85,7 @@ func (e *NodeEvidence) Add(found []record.Finding, statuses []accept.NodeStatus)
 	for _, s := range statuses {
 		s.Node = e.nameOf(s.Node)
 		e.Statuses = append(e.Statuses, s)
+		e.isCharged = e.isCharged || s.Status != accept.Passed
 	}
 }
 
@@ -130,13 +132,32 @@ func (e *NodeEvidence) AddFailedJob(path, why string, hosts []string) {
 	e.addMiss(f, append(hosts, e.Known.InPath(path))...)
 }
 
-// WithholdPasses leaves unverified the nodes that pass, if the measurements have a gap that is charged to no node.
-func (e *NodeEvidence) WithholdPasses() {
-	if slices.ContainsFunc(e.Statuses, func(s accept.NodeStatus) bool { return s.Status != accept.Passed }) {
+// AddUnfinished leaves unverified the nodes of a file whose tests did not end, or cannot be read.
+func (e *NodeEvidence) AddUnfinished(path string, text *imports.Text, records []record.Result) {
+	var ends imports.Ends
+	ends.Add(text)
+	results := record.WithoutRetried(record.WithoutIncidents(records))
+	isCut := ends.CutTests(results) > 0 || ends.HasUnfinishedRun(results)
+	if !isCut && ends.Unreadable() == nil && missingResults(results) == "" {
 		return
 	}
-	for i := range e.Statuses {
-		e.Statuses[i].Status = accept.Unverified
+	hosts := []string{e.Known.InPath(path)}
+	for _, r := range sliceutil.Pointers(results) {
+		hosts = append(hosts, r.Hosts...)
+	}
+	e.addMiss(record.Finding{ID: findingid.RequiredTest, Verdict: record.Unknown, Subject: filepath.Base(path), Got: "incomplete"}, hosts...)
+}
+
+// WithholdPasses leaves unverified the nodes that pass. Call it if the measurements are in doubt. It does nothing if they have named the
+// nodes concerned.
+func (e *NodeEvidence) WithholdPasses() {
+	if e.isCharged {
+		return
+	}
+	for _, s := range sliceutil.Pointers(e.Statuses) {
+		if s.Status == accept.Passed {
+			s.Status = accept.Unverified
+		}
 	}
 }
 
@@ -157,13 +178,15 @@ func (e *NodeEvidence) AddChecks(found []record.Finding, unnamed string, p *prof
 
 // AddToolOutput adds the statuses that tool output gives its nodes.
 func (e *NodeEvidence) AddToolOutput(statuses []accept.NodeStatus) {
-	e.Add(nil, statuses)
 	for _, s := range statuses {
-		if name := e.nameOf(s.Node); name != "" {
-			e.checked = append(e.checked, name)
-			if node := (nodename.Node{Name: name}); !e.Known.Has(node) {
-				e.Known.Add(node)
-			}
+		s.Node = e.nameOf(s.Node)
+		e.Statuses = append(e.Statuses, s)
+		if s.Node == "" {
+			continue
+		}
+		e.checked = append(e.checked, s.Node)
+		if node := (nodename.Node{Name: s.Node}); !e.Known.Has(node) {
+			e.Known.Add(node)
 		}
 	}
 }

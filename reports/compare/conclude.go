@@ -56,7 +56,8 @@ func (c *Comparison) Conclude() conclusion.Conclusion {
 	c.addUnjudged(&out)
 	notes = append(notes, c.describeCarriers(&out)...)
 	lost := slices.ContainsFunc(c.gaps, func(g gap) bool { return g.lost != nil || g.aborted != nil })
-	if out.OK() && (few || noisy || lost || out.Behind != "") {
+	isUndecided := few || noisy || lost || out.Behind != ""
+	if out.OK() && isUndecided {
 		out.Verdict = record.Unknown
 	}
 	if stalls := c.stallsText(); stalls != "" {

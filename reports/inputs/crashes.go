@@ -114,10 +114,14 @@ func markCrash(results []record.Result, failure string) {
 	}
 }
 
-// Fault returns why the job of a file failed or had wrong data, or "", and the hosts of the tests that show it. An acceptance has
-// judged its own files.
+// IsOfAcceptance reports whether an acceptance has stored the file's records. It has judged them itself.
+func (f *File) IsOfAcceptance() bool {
+	return len(f.Records) > 0 && f.Records[0].Verb == record.AcceptVerb
+}
+
+// Fault returns why the job of a file failed or had wrong data, or "", and the hosts of the tests that show it.
 func (f *File) Fault() (why string, hosts []string) {
-	if len(f.Records) > 0 && f.Records[0].Verb == record.AcceptVerb {
+	if f.IsOfAcceptance() {
 		return "", nil
 	}
 	why = failureOf(f.Text, f.Records)
