@@ -63,7 +63,7 @@ func (in *Input) addUnexamined(r *Report) {
 	}
 	if ports := in.TestedPorts(); len(ports) > 0 {
 		in.addSwitchPorts(r, ports)
-		r.leaveUnexamined(opticsPart, "light levels and bit error rates; give busbw report this acceptance and the output of mlxlink")
+		r.leaveUnexamined(opticsPart, "light levels and bit error rates; give this acceptance and the output of mlxlink to busbw report")
 		if in.Table != nil && in.Table.Rails > 1 {
 			r.leaveUnexamined("paths between rails", "busbw run --op alltoall --algo direct uses them")
 		}
