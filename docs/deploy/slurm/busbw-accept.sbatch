@@ -19,7 +19,8 @@ out=acceptance/$SLURM_JOB_ID
 mkdir -p acceptance
 key=.busbw-$SLURM_JOB_ID.key # a secret for this job and its re-tests; not among the reports, which go to the vendor
 (umask 077 && head -c 32 /dev/urandom | od -An -tx1 | tr -d ' \n' >"$key")
-trap 'grep -qsF "$key" "$out/report.json" || rm -f "$key"' EXIT # it stays if a suggested command needs it
+# The key stays if a suggested command needs it. Every report has the field "retest", so that one does not count.
+trap 'grep -sF "$key" "$out/report.json" | grep -qv "^ *\"retest\": " || rm -f "$key"' EXIT
 nodes=$(scontrol show hostnames "$SLURM_JOB_NODELIST" | paste -sd,)
 # A step does not inherit the GPUs that come with --exclusive, so it asks for them unless the job did.
 gpus=${SLURM_GPUS_ON_NODE:+--gpus-per-node=$SLURM_GPUS_ON_NODE}
