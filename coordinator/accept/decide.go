@@ -37,7 +37,7 @@ func (in *Input) decide(r *Report, faults []*fault) {
 		e.ownFault, e.misses, e.missing = own[n.Node], append(e.misses, inBlocks[n.Node]...), append(missing(n), e.missing...)
 		n.setStatus(statusOf(e))
 	}
-	r.Coverage, r.showsLineRate = in.coverage(r), in.hasOnlyLineRate()
+	r.Coverage, r.showsLineRate, r.lacksNCCL = in.coverage(r), in.hasOnlyLineRate(), in.LacksNCCL
 	r.Verdict = r.overallVerdict()
 	r.Gaps = r.gaps()
 }

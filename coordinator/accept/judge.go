@@ -63,6 +63,7 @@ type Input struct {
 	OwnError    string // an error of busbw's own tests that did not depend on the nodes
 
 	NCCLError record.ErrorCause // the known cause of the first error of NCCL that ended a stage
+	LacksNCCL bool              // no node can run the tests on NCCL, and a finding says why
 
 	Untested   map[string]Untested // by node, if a stage was completed without it; see evidence.missing
 	HostMemory bool                // tests in GPU memory were waived
@@ -106,6 +107,7 @@ type Report struct {
 	shared         sharing
 	advice         advice
 	showsLineRate  bool     // the screen has the share of the line rate
+	lacksNCCL      bool     // see Input
 	unexamined     []string // the short form of NotExamined
 }
 

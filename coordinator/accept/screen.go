@@ -47,6 +47,14 @@ type screenBuilder struct {
 	remedy  string          // of the next step
 }
 
+// isConsequence reports whether another line of the screen explains an unknown finding.
+func (r *Report) isConsequence(f record.Finding) bool {
+	if r.SetupFault != "" && !isHealthCheck(f.ID) {
+		return true
+	}
+	return r.repeatsStage(f) || r.lacksNCCL && f.NeedsNCCL
+}
+
 // newScreen returns the causes, what is unknown, the verdict and the next step.
 func (r *Report) newScreen() *Screen {
 	s := &screenBuilder{Screen: Screen{NotExamined: r.unexamined, Diagnoses: r.openDiagnoses()}, fixes: map[string]bool{}}
@@ -65,9 +73,8 @@ func (r *Report) newScreen() *Screen {
 		s.closing.Limit = r.Conclusion.Limit + " by all_reduce"
 	}
 	s.addCauses(r.Causes)
-	isConsequence := func(f record.Finding) bool { return r.repeatsStage(f) || r.SetupFault != "" && !isHealthCheck(f.ID) }
 	unknown := slices.DeleteFunc(r.findingsWith(record.Unknown), conclusion.NeedsRoot) // the closing lines name those
-	s.addUnknowns(r.withoutCauses(slices.DeleteFunc(unknown, isConsequence)))
+	s.addUnknowns(r.withoutCauses(slices.DeleteFunc(unknown, r.isConsequence)))
 	s.addDriverMessages(r.Nodes)
 	for _, stage := range mergeStages(r.Stages) {
 		if stage.isIncomplete() {

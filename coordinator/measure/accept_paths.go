@@ -204,6 +204,7 @@ func (a *acceptRun) reportObstacles(members []cluster.Member) {
 		hosts[f.Subject] = append(hosts[f.Subject], m.Host)
 		a.input.Findings = append(a.input.Findings, f)
 	}
+	a.input.LacksNCCL = len(hosts) > 0 && len(a.able(members, onNCCL)) == 0
 	for _, tests := range slices.Sorted(maps.Keys(hosts)) {
 		fmt.Fprintf(a.Errs, "busbw: warning: no %s on %s; the result will say why, also after Ctrl-C\n", tests, textfmt.Hostlist(hosts[tests]))
 	}

@@ -201,6 +201,7 @@ func (l *Limit) Describe() string {
 
 func (l *Limit) unmeasured(why string) record.Finding {
 	f := record.Finding{ID: findingid.Limit, Verdict: record.Unknown, Subject: l.Describe(), Got: why}
+	f.NeedsNCCL = l.Engine == record.NCCLEngine
 	l.SetExpected(&f)
 	return f
 }

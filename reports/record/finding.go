@@ -50,6 +50,8 @@ type Finding struct {
 	BareWant string   `json:"-"` // Want without its source; "" if it names none
 	Basis    string   `json:"-"` // of a limit that is a share, without the arithmetic: "77 % of NVLink, less latency"
 	Nodes    []string `json:"-"` // if it is about several nodes together
+	// NeedsNCCL means that it is about a limit that was not measured, and that only NCCL can be judged against.
+	NeedsNCCL bool `json:"-"`
 
 	// Excuse says why a missed limit proves no fault. Such a finding is a warning, but its results do not pass.
 	Excuse    string `json:"-"`

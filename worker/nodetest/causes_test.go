@@ -176,8 +176,8 @@ func TestThreeFaults(t *testing.T) {
 	if got := a.failedParts(); a.code != 3 || !slices.Equal(got, want) {
 		t.Errorf("exit %d; the causes are %q, expected %q", a.code, got, want)
 	}
-	if lines := strings.Count(a.screen, "\n"); lines > 41 || strings.Contains(a.screen, "mlx5_3") {
-		t.Errorf("%d lines; expected at most 41, and no word of mlx5_3", lines)
+	if lines := strings.Count(a.screen, "\n"); lines > 40 || strings.Contains(a.screen, "mlx5_3") {
+		t.Errorf("%d lines; expected at most 40, and no word of mlx5_3", lines)
 	}
 }
 
