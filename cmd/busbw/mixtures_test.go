@@ -436,11 +436,12 @@ func TestDoubtfulLogIsChargedToItsNode(t *testing.T) {
 	cut, _, _ := strings.Cut(logs.healthy("gpu1"), "# Out of bounds")
 	const gate = "--profile hgx-h100-ndr "
 	for name, c := range map[string]struct{ flags, log1, log3, ports3, want string }{
-		"cut":                  {gate, cut, logs.healthy("gpu3"), ports.healthy("gpu3"), "passed: gpu2, gpu3"},
-		"cut, and a dead port": {gate, cut, logs.healthy("gpu3"), ports.faulty("gpu3")[0], "passed: gpu2"},
-		"cut, and a slow log":  {gate, cut, logs.faulty("gpu3")[0], ports.healthy("gpu3"), "passed: gpu2"},
-		"cut, no profile":      {"", cut, logs.healthy("gpu3"), ports.faulty("gpu3")[0], "passed: gpu2"},
-		"slow, no profile":     {"", logs.faulty("gpu1")[0], logs.healthy("gpu3"), ports.faulty("gpu3")[0], ""},
+		"slow and cut, no profile": {"", logs.faulty("gpu1")[0], strings.ReplaceAll(cut, "gpu1", "gpu3"), ports.faulty("gpu3")[0], ""},
+		"cut":                      {gate, cut, logs.healthy("gpu3"), ports.healthy("gpu3"), "passed: gpu2, gpu3"},
+		"cut, and a dead port":     {gate, cut, logs.healthy("gpu3"), ports.faulty("gpu3")[0], "passed: gpu2"},
+		"cut, and a slow log":      {gate, cut, logs.faulty("gpu3")[0], ports.healthy("gpu3"), "passed: gpu2"},
+		"cut, no profile":          {"", cut, logs.healthy("gpu3"), ports.faulty("gpu3")[0], "passed: gpu2"},
+		"slow, no profile":         {"", logs.faulty("gpu1")[0], logs.healthy("gpu3"), ports.faulty("gpu3")[0], ""},
 	} {
 		m := &mixture{t: t, dir: t.TempDir()}
 		for node, log := range map[string]string{"gpu1": c.log1, "gpu2": logs.healthy("gpu2"), "gpu3": c.log3} {

@@ -101,7 +101,9 @@ func (r *report) describeNodes(nodes *verdict.NodeEvidence, parts []conclusion.C
 			}
 		}
 	}
-	if hasDoubt || measured.Has(conclusion.Gap) {
+	looksSlow := hasDoubt && measured.Slow // without a profile, no rule says on which nodes
+	hasUnchargedGap := (hasDoubt || measured.Has(conclusion.Gap)) && !nodes.IsCharged()
+	if looksSlow || hasUnchargedGap {
 		nodes.WithholdPasses()
 	}
 	nodes.MarkLacking(&r.end)

@@ -23,7 +23,7 @@ type NodeEvidence struct {
 	Statuses []accept.NodeStatus
 
 	measured, checked []string // the nodes that results or tables name, and those with tool output
-	isCharged         bool     // an input other than tool output keeps some node from passing
+	isCharged         bool     // see IsCharged
 
 	onlyNode string // of the only acceptance, if that has no other
 	fabric   conclusion.Conclusion
@@ -148,12 +148,11 @@ func (e *NodeEvidence) AddUnfinished(path string, text *imports.Text, records []
 	e.addMiss(record.Finding{ID: findingid.RequiredTest, Verdict: record.Unknown, Subject: filepath.Base(path), Got: "incomplete"}, hosts...)
 }
 
-// WithholdPasses leaves unverified the nodes that pass. Call it if the measurements are in doubt. It does nothing if they have named the
-// nodes concerned.
+// IsCharged reports whether an input other than tool output keeps some node from passing.
+func (e *NodeEvidence) IsCharged() bool { return e.isCharged }
+
+// WithholdPasses leaves unverified the nodes that pass.
 func (e *NodeEvidence) WithholdPasses() {
-	if e.isCharged {
-		return
-	}
 	for _, s := range sliceutil.Pointers(e.Statuses) {
 		if s.Status == accept.Passed {
 			s.Status = accept.Unverified
