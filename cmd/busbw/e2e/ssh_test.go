@@ -79,6 +79,13 @@ func (l *sshLab) startSoak(variables string) (*exec.Cmd, *launch.Tail) {
 	return cmd, out
 }
 
+// runners returns the runners of a node. A worker also starts "runner gpus" now and then, which only reads the GPUs.
+func (l *sshLab) runners(node int) map[int]string {
+	found := l.processes(node, "runner")
+	maps.DeleteFunc(found, func(_ int, line string) bool { return !strings.HasSuffix(line, "\x00runner\x00") })
+	return found
+}
+
 // dropSSH kills the ssh process for a host.
 func (l *sshLab) dropSSH(host string, out *launch.Tail) {
 	for pid := range l.processes(l.login(), "\x00--\x00"+host+"\x00") {
@@ -91,7 +98,7 @@ func TestSSHWorkersLiveAsLongAsTheirCommand(t *testing.T) {
 	t.Parallel()
 	l := newSSHLab(t, "10mbit", "10mbit")
 	soak, out := l.startSoak("LD_LIBRARY_PATH=/opt/nccl VIRTUAL_ENV=/opt/venv")
-	before := l.processes(0, "runner")
+	before := l.runners(0)
 	for pid := range before {
 		env, _ := os.ReadFile(fmt.Sprint("/proc/", pid, "/environ"))
 		if !strings.Contains(string(env), "LD_LIBRARY_PATH=/opt/nccl\x00") || !strings.Contains(string(env), "/opt/venv") {
@@ -101,7 +108,7 @@ func TestSSHWorkersLiveAsLongAsTheirCommand(t *testing.T) {
 	l.dropSSH("n0", out)
 	time.Sleep(4 * time.Second)
 	l.run(exitFail, sshRun+"--ssh n0", "busy with busbw run of n2", "--wait-busy")
-	if after := l.processes(0, "runner"); len(before) == 0 || !maps.Equal(after, before) {
+	if after := l.runners(0); len(before) == 0 || !maps.Equal(after, before) {
 		t.Errorf("runners before ssh was dropped: %v; after: %v", before, after)
 	}
 	waiter, waiting := l.start(sshRun + "--ssh n0:1,n1:1 --wait-busy 5m")
@@ -174,7 +181,7 @@ func TestSSHOutages(t *testing.T) {
 	time.Sleep(45 * time.Second)
 	l.plug(l.login(), true)
 	time.Sleep(30 * time.Second)
-	if len(l.processes(0, "runner")) == 0 || len(l.processes(1, "runner")) == 0 {
+	if len(l.runners(0)) == 0 || len(l.runners(1)) == 0 {
 		t.Errorf("the soak does not go on after an outage:\n%s", out)
 	}
 	l.plug(l.login(), false)
