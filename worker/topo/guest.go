@@ -41,14 +41,14 @@ func canHostGuests(root fs.FS) bool {
 	return err == nil
 }
 
-// IsLoneGuestGPU reports whether gpus is the only GPU of a virtual machine, and all its NVLinks are off. It has no peer, so
-// the host may disable them.
+// IsLoneGuestGPU reports whether gpus is the only GPU of a virtual machine, and has no NVLink in use. It has no peer, so the
+// host may disable its links. The driver then lists them as inactive, or lists none, as 580.178.04 did on an H200.
 func IsLoneGuestGPU(root fs.FS, gpus []record.GPU) bool {
 	if len(gpus) != 1 {
 		return false
 	}
-	up, down, _ := countUpLinks(gpus[0])
-	if up > 0 || len(down) == 0 || !IsGuest(root) {
+	up, down, known := countUpLinks(gpus[0])
+	if up > 0 || len(down) == 0 && !known || !IsGuest(root) {
 		return false
 	}
 	onBus, _ := GPUs(root) // a sandbox shows no bus

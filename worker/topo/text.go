@@ -165,16 +165,20 @@ func gpuRows(t record.Topology) [][]string {
 		if i < len(t.Use) && len(t.Use[i].NICs) > 0 {
 			use = describeUse(t, t.Use[i])
 		}
-		state := "—"
-		if g.Fabric != nil {
-			state = string(g.Fabric.State)
-			if g.Fabric.State == record.FabricCompleted && !g.Fabric.Ready() {
-				state = "failed"
-			}
-		}
-		rows = append(rows, []string{strconv.Itoa(i), g.Name, cmp.Or(g.PCI, textfmt.None), formatPCIe(g), formatNVLinks(g), state, use})
+		rows = append(rows, []string{strconv.Itoa(i), g.Name, cmp.Or(g.PCI, textfmt.None), formatPCIe(g), formatNVLinks(g),
+			formatFabric(g.Fabric), use})
 	}
 	return rows
+}
+
+func formatFabric(f *record.Fabric) string {
+	switch {
+	case f == nil || f.State == record.FabricNone:
+		return textfmt.None
+	case f.State == record.FabricCompleted && !f.Ready():
+		return "failed"
+	}
+	return strings.ReplaceAll(string(f.State), "_", " ")
 }
 
 // formatPCIe formats the current and the maximum link, which differ while a GPU is idle.
