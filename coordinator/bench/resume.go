@@ -104,7 +104,7 @@ func comparedNames(stored, now *record.Result) []string {
 	return slices.DeleteFunc(names, func(name string) bool {
 		isForLogging := slices.Contains(settings.Reserved, name)
 		lacksBuffSize := name == ncclenv.BuffSizeName && !stored.OnNCCL() && stored.Config[name] == ""
-		return isForLogging || ncclpath.IsOfLaunch(name, stored.Config[name]) || lacksBuffSize
+		return isForLogging || ncclpath.IsNoSetting(name, stored.Config[name]) || lacksBuffSize
 	})
 }
 

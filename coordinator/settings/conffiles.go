@@ -39,7 +39,7 @@ func IsPerNode(name string) bool {
 // NamesSetIn returns the current names of the NCCL variables that an environment sets.
 func NamesSetIn(env []string) (names []string) {
 	for _, kv := range env {
-		if name, _, _ := strings.Cut(kv, "="); strings.HasPrefix(name, "NCCL_") {
+		if name, _, _ := strings.Cut(kv, "="); isOfNCCL(name) {
 			names = append(names, CurrentName(name))
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"busbw/reports/base/textfmt"
 	"busbw/reports/base/textio"
 	"busbw/reports/record"
+	"busbw/reports/record/ncclpath"
 )
 
 // Limits on a matrix, which is untrusted input.
@@ -382,6 +383,8 @@ func (m *Matrix) checkName(name string) error {
 	case name == GraphsName:
 	case isSplitVariable(name):
 		return errors.New("it forms the groups of all variants alike: use --split")
+	case ncclpath.IsOfInstallation(name):
+		return errors.New("no library reads it: choose the NCCL library with --library")
 	case m.Engine != record.NCCLEngine && (IsOption(name) || IsPassed(name) && !strings.HasPrefix(name, "NCCL_")):
 		return fmt.Errorf("not a setting of the %s engine: add --engine nccl", m.Engine)
 	case m.Engine != record.NCCLEngine && !IsSupported(name):

@@ -272,15 +272,15 @@ var ncclLibraries = lazyregexp.New(`nccl|libfabric|aws.ofi`)
 var (
 	// foreignName matches variables that scripts, builds and PyTorch use but NCCL does not read.
 	foreignName = lazyregexp.New(`^NCCL_(?:TIMEOUT|BLOCKING_WAIT|ASYNC_ERROR_HANDLING|AVOID_RECORD_STREAMS|(?:\w+_)?TESTS?(?:_\w+)?|` +
-		`(?:\w+_)?(?:HOME|ROOT|DIR|VERSION|ARGS|OPTS|EXE|CONTAINER|IMAGE)|PATH|ENV|\w*[a-z]\w*)$`)
-	foreignPluginName = lazyregexp.New(`^(?:FI|OFI_NCCL|UCX|SHARP)_(?:HOME|ROOT|DIR|PATH|VERSION|ARGS|OPTS|ENV)$`)
+		`(?:\w+_)?(?:HOME|ROOT|DIR|VERSION|ARGS|OPTS|EXE|CONTAINER|IMAGE)|ENV|\w*[a-z]\w*)$`)
+	foreignPluginName = lazyregexp.New(`^(?:FI|OFI_NCCL|UCX|SHARP)_(?:ARGS|OPTS|ENV)$`)
 )
 
 // isSetting reports whether a sweep takes a variable from a file.
 func isSetting(name string) bool {
 	if IsPluginVariable(name) {
-		return variableSyntax.MatchString(name) && !foreignPluginName.MatchString(name)
+		return IsVariable(name) && variableSyntax.MatchString(name) && !foreignPluginName.MatchString(name)
 	}
 	return name == connectionsName ||
-		strings.HasPrefix(name, "NCCL_") && isShellName(name) && !foreignName.MatchString(name) && !slices.Contains(Reserved, name)
+		isOfNCCL(name) && isShellName(name) && !foreignName.MatchString(name) && !slices.Contains(Reserved, name)
 }

@@ -66,7 +66,7 @@ func Parse(env []string) (values map[string]string, notes []string, err error) {
 	}
 	for _, kv := range env {
 		name, value, _ := strings.Cut(kv, "=")
-		if !strings.HasPrefix(name, "NCCL_") || isSplitVariable(name) {
+		if !isOfNCCL(name) || isSplitVariable(name) {
 			continue
 		}
 		v, ok := ncclenv.Lookup(name)

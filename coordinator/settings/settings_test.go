@@ -76,3 +76,19 @@ func TestAllowed(t *testing.T) {
 		t.Errorf("^Ring gave %v, %v", got, err)
 	}
 }
+
+// Container images and environment modules set these. They get no note, and reach neither a runner nor a result.
+func TestVariablesOfAnInstallation(t *testing.T) {
+	for name, want := range map[string]bool{
+		"NCCL_VERSION": false, "NCCL_HOME": false, "NCCL_INCLUDE_DIR": false, "NCCL_TESTS_HOME": false, "OFI_NCCL_VERSION": false, "UCX_ROOT": false,
+		"NCCL_IB_ROCE_VERSION_NUM": true, "NCCL_INSPECTOR_DUMP_DIR": true, "FI_PROVIDER_PATH": true, "UCX_MODULE_DIR": true,
+	} {
+		t.Setenv(name, "2")
+		if _, isTaken := NCCLEnviron()[name]; isTaken != want || IsPassed(name) != want {
+			t.Errorf("%s: taken %v, passed %v", name, isTaken, IsPassed(name))
+		}
+		if _, notes, err := Parse([]string{name + "=2"}); !want && (len(notes) > 0 || err != nil) {
+			t.Errorf("%s: %q, %v", name, notes, err)
+		}
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"busbw/reports/record/ncclpath"
 )
 
 // Names of settings of the nccl engine that are not variables of NCCL or its plugins.
@@ -26,8 +28,12 @@ func IsPluginVariable(name string) bool {
 
 // IsVariable reports whether name is a variable of NCCL or of its network plugins.
 func IsVariable(name string) bool {
-	return (strings.HasPrefix(name, "NCCL_") || IsPluginVariable(name)) && !strings.ContainsAny(name, "=\x00")
+	return (strings.HasPrefix(name, "NCCL_") || IsPluginVariable(name)) && !strings.ContainsAny(name, "=\x00") &&
+		!ncclpath.IsOfInstallation(name)
 }
+
+// isOfNCCL is IsVariable without the plugins.
+func isOfNCCL(name string) bool { return strings.HasPrefix(name, "NCCL_") && IsVariable(name) }
 
 // isSplitVariable reports whether name is one of nccl-tests' variables that form groups. The coordinator applies them.
 func isSplitVariable(name string) bool {

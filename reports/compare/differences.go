@@ -164,7 +164,7 @@ func settingNames(sides []Input) []string {
 		}
 	}
 	delete(names, heading)
-	maps.DeleteFunc(names, ncclpath.IsOfLaunch)
+	maps.DeleteFunc(names, ncclpath.IsNoSetting)
 	return slices.Sorted(maps.Keys(names))
 }
 

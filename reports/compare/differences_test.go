@@ -70,6 +70,8 @@ func TestWhatIsNoDifference(t *testing.T) {
 	}{
 		"MPI ignores NCCL's settings": {records{taking(1, ofConfig(stringMap{"NCCL_X": "1", "UCX_X": "1"}))}, records{taking(1, asMPI)},
 			"[engine UCX_X]"},
+		"the version of an image": {records{taking(1, asNCCL, ofConfig(stringMap{"NCCL_VERSION": "2.28.3-1"}))},
+			records{taking(1, asNCCL)}, "[]"},
 		"the address of a launch": {records{taking(1, asNCCL, ofConfig(stringMap{"NCCL_COMM_ID": "a:1"}))},
 			records{taking(1, asNCCL, ofConfig(stringMap{"NCCL_COMM_ID": "a:2"}))}, "[]"},
 		"the mean beside an import": {records{taking(1, mean)}, records{taking(1, stating(70))}, "[]"},

@@ -89,10 +89,6 @@ func (t TrustedDirs) restrict(job, own map[string]string) error {
 		if !settings.IsPassed(name) || value == "" || value == own[name] {
 			continue
 		}
-		if installLocation.MatchString(name) {
-			delete(job, name)
-			continue
-		}
 		resolved, err := t.resolve(name, value)
 		if err != nil {
 			return fmt.Errorf("%s=%s is refused: %w; this worker has --trusted-dirs %s (BUSBW_TRUSTED_DIRS, trusted-dirs in worker.yaml)",
@@ -106,9 +102,6 @@ func (t TrustedDirs) restrict(job, own map[string]string) error {
 // What the name of a variable says about its value. The sources are NCCL 2.30 (src/debug.cc, graph/xml.cc,
 // misc/param.cc, misc/ibvsymbols.cc, plugin/plugin_open.cc, plugins/) and UCX's global_opts.c.
 var (
-	// installLocation is set by environment modules for builds and scripts. No library reads it.
-	installLocation = lazyregexp.New(
-		`^(?:NCCL|OFI_NCCL|UCX|SHARP)_(?:HOME|ROOT|DIR|PATH|(?:LIB|INCLUDE|ROOT|INSTALL)_DIR|TESTS_(?:HOME|DIR))$`)
 	pluginVariable = lazyregexp.New(`^NCCL_([A-Z]+)_PLUGIN$`)
 	inputVariable  = lazyregexp.New(`^NCCL_(?:CONF_FILE|TOPO_FILE|GRAPH_FILE|IBVERBS_LIB|\w+_CONFIG_(?:FILE|PATH))$`)
 	outputVariable = lazyregexp.New(`^(?:NCCL_(?:DEBUG|TOPO_DUMP|GRAPH_DUMP)_FILE|UCX_LOG_FILE)$`)

@@ -61,7 +61,7 @@ func TestTrustedValues(t *testing.T) {
 		"NCCL_TOPO_FILE=":                         "=",
 		"NCCL_DEBUG_FILE=@/lib/nccl.%h.%p.log":    "=",
 		"NCCL_TUNER_CONFIG_FILE=@/lib/tuner.conf": "=",
-		"NCCL_HOME=/usr/local/nccl":               "",
+		"NCCL_HOME=/usr/local/nccl":               "=", // no runner gets it
 		"NCCL_TUNER_PLUGIN=busbw":                 "@/lib/libnccl-tuner-busbw.so",
 		"NCCL_NET_PLUGIN=ofi,libnccl-net-ofi.so":  "@/lib/libnccl-net-ofi.so,@/lib/libnccl-net-ofi.so",
 		"library=@/alias/2.30":                    "@/lib/2.30/libnccl.so.2.30",

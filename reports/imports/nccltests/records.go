@@ -214,7 +214,7 @@ func (s *Reader) baseRecord(blk *finished, run *runRows, w *testRun) record.Resu
 	maps.Copy(r.Config, blk.exports)
 	maps.Copy(r.Config, blk.cmd.env)
 	maps.Copy(r.Config, blk.env)
-	maps.DeleteFunc(r.Config, ncclpath.IsOfLaunch)
+	maps.DeleteFunc(r.Config, ncclpath.IsNoSetting)
 	for k, v := range blk.version {
 		if k != "tests" {
 			r.Config[k] = v

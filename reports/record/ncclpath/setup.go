@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"busbw/collectives/schedule"
+	"busbw/reports/base/lazyregexp"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware"
 	"busbw/reports/record"
@@ -35,16 +36,24 @@ func hasPrefix(name string, prefixes ...string) bool {
 	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
-// IsOfLaunch reports whether a variable tells the processes of a launch where to meet or to write. Each launch may have another value.
-func IsOfLaunch(name, value string) bool {
+var installationName = lazyregexp.New(
+	`^(?:[NR]CCL|OFI_NCCL|FI|UCX|SHARP)_(?:TESTS_)?(?:VERSION|HOME|ROOT|PATH|(?:LIB_|INCLUDE_|ROOT_|INSTALL_)?DIR)$`)
+
+// IsOfInstallation reports whether a variable only says what is installed, or where, as NCCL_VERSION in NVIDIA's container images
+// and NCCL_HOME of environment modules do. They are for builds and scripts, and no library reads them.
+func IsOfInstallation(name string) bool { return installationName.MatchString(name) }
+
+// IsNoSetting reports whether equal tests may differ in a variable: it describes the installation, or tells the processes of a launch
+// where to meet or to write.
+func IsNoSetting(name, value string) bool {
 	isForRendezvous := hasPrefix(name, "NCCL_COMM_ID", "NCCL_HOSTID", "NCCL_RAS_ADDR", "NCCL_TESTS_COMM_")
 	namesOutput := name == "NCCL_DEBUG_FILE" || strings.HasSuffix(name, "_DUMP_FILE")
-	return isForRendezvous || namesOutput || strings.HasPrefix(value, "/proc/self/fd/")
+	return isForRendezvous || namesOutput || strings.HasPrefix(value, "/proc/self/fd/") || IsOfInstallation(name)
 }
 
-// AffectsSpeed reports whether a value is set, and neither belongs to one launch nor only changes the output.
+// AffectsSpeed reports whether a value is that of a setting which changes more than the output.
 func AffectsSpeed(name, value string) bool {
-	return value != "" && !IsOfLaunch(name, value) && !hasPrefix(name, "NCCL_DEBUG", "FI_LOG", "NCCL_TESTS_MIN_BW")
+	return value != "" && !IsNoSetting(name, value) && !hasPrefix(name, "NCCL_DEBUG", "FI_LOG", "NCCL_TESTS_MIN_BW")
 }
 
 // Set records a value if it can affect the speed.
