@@ -19,8 +19,11 @@ var driverMessage = lazyregexp.New(`^(?:<\d+>)?(?:mlx[45]_core \w{4}:|NVRM: )|^(
 var errorWords = lazyregexp.New(`(?i)NVRM:|\berr|fail|timeout|timed out|unable|cannot|can't|\bnot?\b|invalid|lost|warn|\bfault`)
 
 // harmlessMessage matches the lines of a driver's start, and those that only accompany a known line.
+// The FBHUB interrupt is a leftover of the VBIOS, which the driver clears before it starts (open-gpu-kernel-modules,
+// gpuClearFbhubPoisonIntrForBug2924523_GA100).
 var harmlessMessage = lazyregexp.New(`taint|NVRM: loading|NVRM: GPU at|(?i:serial number)|NVRM: Persistence mode is deprecated` +
-	`|installed in this system|off the bus and is not|crash dump|nvidia-bug-report|kernel module is unloaded`)
+	`|installed in this system|off the bus and is not|crash dump|nvidia-bug-report|kernel module is unloaded` +
+	`|FBHUB Interrupt detected\. Clearing it`)
 
 // appendWithoutNumbers drops what differs between the repetitions of a message: times, addresses and counts. Such a number is
 // hexadecimal and has a digit. A regular expression would take most of the time of a check.

@@ -35,3 +35,16 @@ func TestMismatchOnlyWarnsBeforeALaterLoad(t *testing.T) {
 		}
 	}
 }
+
+// The first line is of a healthy H200. The same interrupt after the driver's start is an error.
+func TestInterruptBeforeTheDriversStart(t *testing.T) {
+	for line, want := range map[string]int{
+		"<4>[    0.835669] NVRM: gpuClearFbhubPoisonIntrForBug2924523_GA100: FBHUB Interrupt detected. Clearing it.":   0,
+		"[   35.757629] NVRM: GPU3 gpuClearFbhubPoisonIntrForBug2924523_GA100: FBHUB Interrupt detected. Clearing it.": 0,
+		"[   35.757629] NVRM: GPU3 FBHUB Poison Interrupt detected.":                                                   1,
+	} {
+		if found := UnknownMessages([]string{line}, ""); len(found) != want {
+			t.Errorf("%s: %+v", line, found)
+		}
+	}
+}
