@@ -122,8 +122,11 @@ func checkShm(s *snapshot) []record.Finding {
 				continue
 			}
 			f.Got = v
-			if b, ok := parseMountSize(v); ok && b < judge.MinShmBytes {
-				f.Verdict = record.Warn
+			if b, ok := parseMountSize(v); ok {
+				f.Got = textfmt.Size(cmp.Or(b>>20<<20, b)) // whole MiB, unless it is less
+				if b < judge.MinShmBytes {
+					f.Verdict = record.Warn
+				}
 			}
 		}
 	}
@@ -299,7 +302,7 @@ func checkNUMA(s *snapshot) []record.Finding {
 	isNode := func(n string) bool { return strings.HasPrefix(n, "node") && strings.Trim(n[4:], "0123456789") == "" }
 	nodes := sliceutil.Count(s.listDir("sys/devices/system/node"), isNode)
 	if len(s.hcas) == 0 {
-		return []record.Finding{newFinding(findingid.NUMA, "NUMA", record.NA, fmt.Sprintf("%d NUMA nodes, no RDMA device", nodes))}
+		return []record.Finding{newFinding(findingid.NUMA, "NUMA", record.NA, textfmt.Count(nodes, "NUMA node")+", no RDMA device")}
 	}
 	var out []record.Finding
 	for _, h := range s.hcas {

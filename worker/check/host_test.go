@@ -35,3 +35,12 @@ func TestCPUQuotaAgainstTheRanks(t *testing.T) {
 		}
 	}
 }
+
+func TestSizeOfSharedMemory(t *testing.T) {
+	for size, want := range map[string]string{"134217728k": "128 GiB", "131961300k": "128868 MiB", "64m": "64 MiB"} {
+		machine := "gpu {\"vendor\": \"nvidia\"}\nproc/self/mounts: none /dev/shm tmpfs rw,size=" + size + " 0 0\n"
+		if f := checkShm(takeSnapshot(parseMachine(t, machine), Options{}))[0]; f.Got != want {
+			t.Errorf("%s: %+v", size, f)
+		}
+	}
+}
