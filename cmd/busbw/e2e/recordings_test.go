@@ -44,7 +44,7 @@ func TestRecordings(t *testing.T) {
 	}
 }
 
-// describeRecording writes a node's status, failures and warnings, with and without a profile, its NICs, and those of each GPU.
+// describeRecording writes a node's status, failures, warnings and gaps, with and without a profile, its NICs, and those of each GPU.
 func describeRecording(t *testing.T, to *bytes.Buffer, root string) {
 	t.Helper()
 	replay := func(command string, report any) {
@@ -64,7 +64,7 @@ func describeRecording(t *testing.T, to *bytes.Buffer, root string) {
 			fmt.Fprintf(to, "  %s\n", s.Status)
 		}
 		for _, f := range report.Findings {
-			if f.Verdict == record.Fail || f.Verdict == record.Warn {
+			if f.Verdict != record.Pass && f.Verdict != record.NA {
 				fmt.Fprintf(to, "  %s | %s | %s\n", f.Verdict, f.ID, f.Subject)
 			}
 		}
