@@ -86,6 +86,9 @@ func (m *Machine) addDrivers() {
 		"replays=0", fmt.Sprintf("power_limit_mw=%d", g.Watts*1000), fmt.Sprintf("power_most_mw=%d", g.Watts*1000),
 		fmt.Sprintf("pcie_gen=%d", g.Gen), fmt.Sprintf("pcie_gen_max=%d", g.Gen), fmt.Sprintf("links=%d", g.Links),
 		fmt.Sprintf("link_mbps=%d", g.MBps))
+	if m.Guest {
+		m.NVML = append(m.NVML, "virtualization=1") // NVML_GPU_VIRTUALIZATION_MODE_PASSTHROUGH
+	}
 	m.NVML = append(m.NVML, strings.Fields(g.RemoteEnd)...)
 	for i, a := range m.gpus {
 		m.devices[fmt.Sprintf("dev/nvidia%d", i)] = 195<<8 | uint32(i)

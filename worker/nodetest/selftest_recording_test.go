@@ -108,10 +108,6 @@ func expectReplay(t *testing.T, dir string, m *Machine) (root string) {
 
 	got := parseInto[struct{ Nodes []record.Topology }](t, replayed(t, root, "topo")).Nodes[0]
 	got.Node, got.HostName, got.DataInterface = topology.Node, topology.HostName, topology.DataInterface
-	for i := range got.GPUs { // the driver was asked twice, and these count its calls or the time
-		g, first := &got.GPUs[i], topology.GPUs[i]
-		g.PCIeTxBytes, g.PCIeRxBytes = first.PCIeTxBytes, first.PCIeRxBytes
-	}
 	if !reflect.DeepEqual(got, topology) {
 		text, _ := json.MarshalIndent(got, "", "  ")
 		expectSameLines(t, "topo", strings.Split(string(text), "\n"), strings.Split(strings.TrimSpace(archive.text("topology.json")), "\n"))

@@ -96,7 +96,7 @@ func TestThroughTheRealBinding(t *testing.T) {
 			t.Errorf("missing: %q in %q", want, g.Absent)
 		}
 	}
-	if g.TemperatureC != nil || g.RetiredPages != nil || g.Persistence != nil || g.PCIeTxBytes != nil || g.PCIeRxBytes == nil {
+	if g.TemperatureC != nil || g.RetiredPages != nil || g.Persistence != nil || g.PCIeTxBytes != nil || g.PCIeRxBytes != nil {
 		t.Errorf("unreported values are set: %+v", g)
 	}
 	if lost := gpus[7]; len(lost.Absent) != 1 || !strings.Contains(lost.Absent[0], "fallen off the bus") {
@@ -161,7 +161,7 @@ func TestCounters(t *testing.T) {
 		t.Fatal(err)
 	}
 	b, a := before["GPU1"], after["GPU1"]
-	for _, name := range []string{"nvlink_tx_bytes", "nvlink_rx_bytes", "pcie_rx_bytes"} {
+	for _, name := range []string{"nvlink_tx_bytes", "nvlink_rx_bytes"} {
 		if b[name] == 0 || a[name] <= b[name] {
 			t.Errorf("%s: %d, then %d", name, b[name], a[name])
 		}

@@ -45,7 +45,7 @@ func TestRunOverNVLink(t *testing.T) {
 		if u := r.NVLink; u == nil || u.GBps <= 0 || u.Share == nil || *u.Share <= 0 || !strings.Contains(u.Where, "GPU") {
 			t.Errorf("%s of %d B: NVLink %+v", r.Scope, r.Bytes, u)
 		}
-		for _, name := range []string{"nvlink_tx_bytes", "nvlink_rx_bytes", "pcie_rx_bytes"} {
+		for _, name := range []string{"nvlink_tx_bytes", "nvlink_rx_bytes"} {
 			if !slices.ContainsFunc(r.Counters, func(c record.Counter) bool { return c.Name == name && c.Add > 0 && c.Devices == 4 && c.Most != "" }) {
 				t.Errorf("%s of %d B: %s is not among the counters that moved: %+v", r.Scope, r.Bytes, name, r.Counters)
 			}

@@ -137,7 +137,8 @@ nvmlReturn_t nvmlDeviceGetSerial(nvmlDevice_t d, char *s, unsigned n) { snprintf
 nvmlReturn_t nvmlDeviceGetUUID(nvmlDevice_t d, char *s, unsigned n) { snprintf(s, n, "GPU-00000000-0000-0000-0000-%012d", index_of(d)); return NVML_SUCCESS; }
 
 #ifndef OLD
-nvmlReturn_t nvmlDeviceGetMemoryInfo(nvmlDevice_t d, nvmlMemory_t *m) { m->used = fact(d, "memory_used", 0); m->free = 0; TELL(d, "memory", &m->total, 85520809984.0); }
+/* "used" includes what the driver reserves. The default is that of an idle H200. */
+nvmlReturn_t nvmlDeviceGetMemoryInfo(nvmlDevice_t d, nvmlMemory_t *m) { m->used = fact(d, "memory_used", 644939776); m->free = 0; TELL(d, "memory", &m->total, 85520809984.0); }
 nvmlReturn_t nvmlDeviceGetCudaComputeCapability(nvmlDevice_t d, int *major, int *minor) { int cc = fact(d, "cc", 90); *major = cc / 10; *minor = cc % 10; return NVML_SUCCESS; }
 nvmlReturn_t nvmlDeviceGetC2cModeInfoV(nvmlDevice_t d, nvmlC2cModeInfo_v1_t *c) {
     int on = fact(d, "c2c", number("FAKE_C2C", -1));
@@ -159,6 +160,7 @@ nvmlReturn_t nvmlDeviceGetRemappedRows(nvmlDevice_t d, unsigned *corr, unsigned 
     TELL(d, "remap_pending", pending, 1);
 }
 nvmlReturn_t nvmlDeviceGetRetiredPages(nvmlDevice_t d, nvmlPageRetirementCause_t c, unsigned *n, unsigned long long *a) { return NVML_ERROR_NOT_SUPPORTED; }
+nvmlReturn_t nvmlDeviceGetRetiredPagesPendingStatus(nvmlDevice_t d, nvmlEnableState_t *v) { return NVML_ERROR_NOT_SUPPORTED; }
 nvmlReturn_t nvmlDeviceGetCurrentClocksEventReasons(nvmlDevice_t d, unsigned long long *v) {
     char name[32];
     snprintf(name, sizeof name, "throttle%d", index_of(d));
@@ -282,8 +284,8 @@ nvmlReturn_t nvmlDeviceGetFieldValues(nvmlDevice_t d, int n, nvmlFieldValue_t *v
         case NVML_FI_DEV_NVLINK_GET_SPEED: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_INT; v[i].value.uiVal = fact(d, "link_mbps", 26562); break;
         case NVML_FI_DEV_NVLINK_THROUGHPUT_DATA_TX:
         case NVML_FI_DEV_NVLINK_THROUGHPUT_DATA_RX: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_LONG_LONG; v[i].value.ullVal = 1024 * reads; break;
-        case NVML_FI_DEV_PCIE_COUNT_TX_BYTES: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_INT; v[i].value.uiVal = 12345; break;
-        case NVML_FI_DEV_PCIE_COUNT_RX_BYTES: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_LONG_LONG; v[i].value.ullVal = 1048576 * reads; break;
+        case NVML_FI_DEV_PCIE_COUNT_TX_BYTES: /* nvml.h: they wrap. A real H200 gave neither with 64 bits. */
+        case NVML_FI_DEV_PCIE_COUNT_RX_BYTES: v[i].valueType = NVML_VALUE_TYPE_UNSIGNED_INT; v[i].value.uiVal = 1048576 * reads; break;
         default: v[i].nvmlReturn = NVML_ERROR_NOT_SUPPORTED;
         }
     }
