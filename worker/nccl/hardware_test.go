@@ -72,7 +72,8 @@ func hardware(t *testing.T, out io.Writer) (rows int, err error) {
 					if !op.Reduces() && redop != reduce.Sum || Offers(l.Version, all[0].Compute(), ranks, op, dtype, redop) != nil {
 						continue
 					}
-					count := int64(ranks) * 5000
+					// With one rank, NCCL 2.19.1 to 2.29.3 leave out the last elements of an average of some other sizes.
+					count := int64(ranks) * 4096
 					n := count * int64(dtype.Size()) // more than some operations use
 					in, err := seat.Alloc(n)
 					if err != nil {
