@@ -132,8 +132,8 @@ trial hidden-gpus 20 1 env CUDA_VISIBLE_DEVICES= "${two[@]}" --sizes 8 "${briefl
 trial interrupt 30 0 bash -c 'interrupt "$@"' - "${two[@]}"
 trial accept 70 0 "$busbw" accept --soak "${SOAK:-20s}"
 if command -v compute-sanitizer >/dev/null; then
-  trial sanitizer 60 0 compute-sanitizer --target-processes all --error-exitcode 3 \
-    "${two[@]}" --algo ring,tree,auto -d int8 --sizes 7,100003 -u 3 --no-rotate "${briefly[@]}"
+  # It does not follow a Go program into its child processes, so it gets the tests, which need none.
+  trial sanitizer 60 0 compute-sanitizer --error-exitcode 3 "$bundle/gpu.test" -test.run '^TestHardware$/^2_ranks' -test.v
 else
   absent sanitizer "compute-sanitizer is not installed"
 fi
