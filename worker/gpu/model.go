@@ -140,7 +140,7 @@ func (t *modelThread) queryEvent() func() error {
 func (t *modelThread) measureAlone(add func(name, how string, value float64)) {
 	size := int64(len(t.a))
 	pinned := acquire(t, func() (*Memory, error) { return t.g.AllocHost(size) }, (*Memory).Free).Span(0, size)
-	other := acquire(t, t.g.Stream, (*Stream).Close)
+	other := modelThread{k: t.k, s: acquire(t, t.g.Stream, (*Stream).Close), event: t.newEvent(false), a: t.a, b: t.b, c: t.c}
 	rate := func(queue func() error) float64 { return float64(size) / t.gpuNanoseconds(1, 1, queue) }
 	of := textfmt.Size(size)
 	add("HBM_GBPS", "sum of "+of+", reads plus writes", 3*rate(t.sum(t.b)))
@@ -155,12 +155,12 @@ func (t *modelThread) measureAlone(add func(name, how string, value float64)) {
 	tinyCopy := func() error { return t.s.Copy(t.b[:modelTinyBytes], t.a[:modelTinyBytes]) }
 	add("KERNEL_NS", "queued", t.gpuNanoseconds(modelBacklog, modelCalls, t.tinyKernel()))
 	add("COPY_NS", "queued", t.gpuNanoseconds(modelBacklog, modelCalls, tinyCopy))
-	add("SIGNAL_NS", "within a GPU", t.signalNanoseconds(other, t.newEvent(false)))
+	add("SIGNAL_NS", "within a GPU, plus KERNEL_NS", t.signalNanoseconds(&other))
 }
 
 // measureWith measures the constants between two GPUs.
 func (t *modelThread) measureWith(peer *modelThread, add func(name, how string, value float64)) {
-	add("SIGNAL_NS", "between GPUs", t.signalNanoseconds(peer.s, peer.event))
+	add("SIGNAL_NS", "between GPUs, plus KERNEL_NS", t.signalNanoseconds(peer))
 	accessible := false
 	t.do(func() (err error) {
 		if accessible, _, err = t.g.CanAccess(peer.g); accessible {
@@ -174,11 +174,13 @@ func (t *modelThread) measureWith(peer *modelThread, add func(name, how string, 
 	}
 }
 
-// signalNanoseconds returns half the time of a round trip of events to another stream. pong belongs to its GPU.
-func (t *modelThread) signalNanoseconds(other *Stream, pong *Event) float64 {
-	defer t.do(func() error { return other.Sync() })
+// signalNanoseconds returns the time from a kernel to the next, if that is in another stream and waits for an event.
+// Without the kernels the driver would drop the waits: an H200 then took 6 ns.
+func (t *modelThread) signalNanoseconds(other *modelThread) float64 {
+	defer t.do(func() error { return other.s.Sync() })
+	here, there := t.tinyKernel(), other.tinyKernel()
 	return t.gpuNanoseconds(modelBacklog, modelCalls, func() error {
-		return cmp.Or(t.s.Record(t.event), other.Wait(t.event), other.Record(pong), t.s.Wait(pong))
+		return cmp.Or(here(), t.s.Record(t.event), other.s.Wait(t.event), there(), other.s.Record(other.event), t.s.Wait(other.event))
 	}) / 2
 }
 
@@ -213,16 +215,17 @@ func callNanoseconds(threads []*modelThread, prepare func(*modelThread) func() e
 			all.Go(func() {
 				runtime.LockOSThread()
 				defer runtime.UnlockOSThread()
-				call := prepare(t)
+				call, work := prepare(t), t.tinyKernel()
 				t.do(call) // the first call on a thread is slower
 				for arrived.Add(1); arrived.Load() < int64(len(threads)); {
 					runtime.Gosched()
 				}
-				began := time.Now()
 				for range modelCalls {
+					t.do(work) // an event costs almost nothing unless it follows new work
+					began := time.Now()
 					t.do(call)
+					total.Add(int64(time.Since(began)))
 				}
-				total.Add(int64(time.Since(began)))
 				t.do(t.s.Sync)
 			})
 		}
