@@ -95,7 +95,9 @@ func (b oneGPUBench) printRows(out io.Writer, ranks int, timing, blocking string
 	native, err := b.run(nil, append(flags, "--memory", "gpu", "--algo", "ring,tree,auto"))
 	ok(b.t, err)
 	// NCCL 2.31 lets ranks share a GPU, if they are threads and all their blocks are resident at once.
-	sharing := []string{"NCCL_MULTI_RANK_GPU_ENABLE=1", fmt.Sprint("NCCL_MAX_CTAS=", max(1, b.gpu.SMs/ranks))}
+	sharing := []string{
+		"NCCL_MULTI_RANK_GPU_ENABLE=1", fmt.Sprint("NCCL_MAX_CTAS=", max(1, b.gpu.SMs/ranks)), "CUDA_DEVICE_MAX_CONNECTIONS=32",
+	}
 	flags = append(flags, "--engine", "nccl", "-g", strconv.Itoa(ranks), "-T", "20")
 	var nccl [2][]record.Result
 	for i, env := range [][]string{sharing, append(sharing, "NCCL_ALGO=Tree")} {
@@ -127,7 +129,7 @@ func (b oneGPUBench) run(env, flags []string) ([]record.Result, error) {
 	file := filepath.Join(b.t.TempDir(), "results.jsonl")
 	common := []string{"run", "--op", "all_reduce", "--scope", "global", "--sizes", *benchSizes, "--time", *benchTime, "--output", file}
 	cmd := exec.Command(*benchProgram, append(common, flags...)...)
-	cmd.Env = slices.Concat(os.Environ(), env, []string{"CUDA_VISIBLE_DEVICES=" + b.gpu.UUID, "CUDA_DEVICE_MAX_CONNECTIONS=32"})
+	cmd.Env = slices.Concat(os.Environ(), env, []string{"CUDA_VISIBLE_DEVICES=" + b.gpu.UUID})
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%s: %w\n%s", cmd, err, out)
 	}
