@@ -96,7 +96,8 @@ func (b oneGPUBench) printRows(out io.Writer, ranks int, timing, blocking string
 	ok(b.t, err)
 	// NCCL 2.31 lets ranks share a GPU, if they are threads and all their blocks are resident at once.
 	sharing := []string{
-		"NCCL_MULTI_RANK_GPU_ENABLE=1", fmt.Sprint("NCCL_MAX_CTAS=", max(1, b.gpu.SMs/ranks)), "CUDA_DEVICE_MAX_CONNECTIONS=32",
+		"NCCL_MULTI_RANK_GPU_ENABLE=1", fmt.Sprint("NCCL_MAX_CTAS=", max(1, b.gpu.SMs/ranks)), "NCCL_CGA_CLUSTER_SIZE=0",
+		"CUDA_DEVICE_MAX_CONNECTIONS=32",
 	}
 	flags = append(flags, "--engine", "nccl", "-g", strconv.Itoa(ranks), "-T", "20")
 	var nccl [2][]record.Result
