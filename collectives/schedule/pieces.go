@@ -19,7 +19,7 @@ const (
 	// minRailsBlock is the smallest block that a ring divides among rails. Every hop then waits for the network, and
 	// that takes about as long as one 400 Gb/s port needs for this block.
 	minRailsBlock = 256 << 10
-	// A GPU's task, with its launch and events, takes about 5 µs besides its bytes (an assumption). These are the
+	// A GPU's task, with its launch and events, takes about 5 µs besides its bytes (as on an H200). These are the
 	// bytes that NVLink and a 400 Gb/s port carry meanwhile. A piece that crosses nodes takes two tasks.
 	deviceTaskBytes, networkTaskBytes = 2 << 20, 512 << 10
 )

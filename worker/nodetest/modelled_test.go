@@ -260,7 +260,7 @@ func goals() []goal {
 	}
 }
 
-// TestBenchGPU is make bench-gpu. The costs of driver calls are assumptions, which busbw selftest measures on a real machine. A real driver
+// TestBenchGPU is make bench-gpu. busbw selftest measures the costs of driver calls on a real machine. A real driver
 // may let only one rank of a node make a call at a time, so each case also runs with one lock in the driver.
 func TestBenchGPU(t *testing.T) {
 	if !*benchGPU {

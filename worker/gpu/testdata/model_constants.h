@@ -1,6 +1,6 @@
 // The modelled machine: an HGX H100 node with one NDR InfiniBand port below each GPU's PCIe switch.
-// Rates are GB/s, which is bytes per ns. Times are ns. Each value is published or an assumption;
-// none is measured by this project. The archive of `busbw selftest` has those of a real machine.
+// Rates are GB/s, which is bytes per ns. Times are ns. Measured values are from the archive of `busbw selftest`
+// on one H200 in a virtual machine, with driver 580.178.04. It has the H100's processor, and faster memory.
 #ifndef MODEL_CONSTANTS_H
 #define MODEL_CONSTANTS_H
 
@@ -16,23 +16,26 @@
 // Published (stas00/ml-engineering, network/README.md): NCCL's ring reaches about 370 GB/s on H100,
 // and nvbandwidth 376, of 450 per GPU and direction.
 #define NVLINK_GBPS 370.0
-// Published (the same source): nvbandwidth copies 55.4 GB/s to and 55.1 from a GPU on PCIe 5 x16.
+// Measured: 55.4 GB/s to and 55.3 from a GPU on PCIe 5 x16.
 // Used for each direction of the GPU's link, the NIC's link and the switch's uplink, which both share.
 #define PCIE_GBPS 55.0
-// Assumption: 80 % of the 3350 GB/s in the H100 SXM data sheet, reads plus writes.
-#define HBM_GBPS 2680.0
-// Assumption: one core copying data that is not in its cache.
-#define MEMCPY_GBPS 12.0
+// Measured: a sum reads and writes 84 % of the data sheet's rate, which is 3350 GB/s for the H100 SXM.
+#define HBM_GBPS 2820.0
+// Measured: one core copying data that is not in its cache.
+#define MEMCPY_GBPS 6.7
 
-// Assumptions: time on the GPU.
-#define KERNEL_NS 2000 // to start and end a kernel, besides its bytes
-#define COPY_NS 1500   // the same for a copy engine
-#define SIGNAL_NS 2000 // from an event to the start of a stream that waits for it
+// Measured: time on the GPU.
+#define KERNEL_NS 2100 // to start and end a kernel, besides its bytes
+#define COPY_NS 1700   // the same for a copy engine
+// Assumption: from an event to the start of a stream that waits for it.
+#define SIGNAL_NS 2000
+
+// Measured: time on the calling thread, if no other makes calls.
+#define CALL_LAUNCH_NS 3700 // cuLaunchKernel, cuMemcpy*Async, cuMemset*Async
+#define CALL_QUERY_NS 1400  // cuEventQuery, cuStreamQuery, and a synchronization that finds its work done
 
 // Assumptions: time on the calling thread.
-#define CALL_LAUNCH_NS 3000 // cuLaunchKernel, cuMemcpy*Async, cuMemset*Async
 #define CALL_EVENT_NS 700   // cuEventRecord, cuStreamWaitEvent
-#define CALL_QUERY_NS 500   // cuEventQuery, cuStreamQuery, and a synchronization that finds its work done
 #define CALL_WAKE_NS 1000   // more for a synchronization that has to wait
 #define CALL_FLUSH_NS 2000  // cuFlushGPUDirectRDMAWrites
 
