@@ -109,7 +109,7 @@ LONG_REST := $(call exactly, TestLikeCoversSeededClusters TestWhatIfNeverBeatsIt
   TestRetestOfOneNodeOnASlowSwitch TestManyNodesBehindUplinksFitTheBudget TestRetestOfATray TestOversubscription \
   TestRandomDipsFailNoPort TestTrafficBetweenNodes TestCollectivesAllocateNothing)
 # Likewise, all long forms of these packages, as arguments of grep. They repeat their quick tests with more ranks, types and seeds.
-REST_PACKAGES := -e /collectives -e /worker/gpu -e /coordinator/cluster
+REST_PACKAGES := -e /collectives -e /worker/gpu -e /coordinator/cluster -e /coordinator/pairs
 # These measure on a real clock, one test at a time, and noise makes them measure longer.
 E2E_REST := $(call exactly, TestMachinesWithRDMA TestPairsStreamInGPUMemory TestPairsOfGPUNodesWithoutRDMA TestOversubscribedUplink \
   TestDefaultAcceptanceNamesAHalfSpeedNode TestRepeatNamesWhatGetsSlower TestAcceptWhenOwnKernelsFail TestAcceptWhenOwnKernelsAreWrong \
