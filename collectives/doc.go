@@ -41,8 +41,8 @@
 //
 // With -z 0 or -m, a collective starts while earlier ones are still queued. Each run then marks its start and end, so
 // that peers use a buffer only after the earlier runs. Timed events give the samples; at most 1024 are outstanding.
-// Between nodes a rank's thread feeds the NIC, so it cannot queue beyond its own sends. The marks cost driver calls:
-// without CUDA graphs, an AllReduce of 8 B on 8 GPUs takes 15.5 µs with -z 0 and 9.8 µs with -z 2, modelled.
+// Between nodes a rank's thread feeds the NIC, so it cannot queue beyond its own sends. The marks cost driver calls,
+// so a small AllReduce takes longer with -z 0 than if each is waited for.
 //
 // A task costs a GPU about 5 µs (an empty launch on an H200). So pipelines get larger pieces than on CPUs, and the
 // small tasks of a ring's round are fused into one kernel. If all ranks of a group share a process, sizes up to 4 MiB
