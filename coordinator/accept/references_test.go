@@ -49,7 +49,7 @@ func TestCopiesMustReachAShareOfTheirLink(t *testing.T) {
 		slow := copyOver(c.op, c.link, 200, c.limit-0.1)
 		inGuest := variantOf(slow, func(r *record.Result) { r.Reference = &record.Reference{Link: c.link, GBps: 200, InGuest: true} })
 		small := variantOf(slow, func(r *record.Result) { r.Bytes = minSteadyBytes - 1 })
-		unknown := variantOf(slow, func(r *record.Result) { r.Reference = &record.Reference{Why: "MIG"} })
+		unknown := variantOf(slow, func(r *record.Result) { r.Reference, r.Bytes = &record.Reference{Why: "MIG"}, minSteadyBytes })
 		expectThat(t, fmt.Sprint(c), "pass fail warn pass unknown", verdict(nil, copyOver(c.op, c.link, 200, c.limit+0.1)),
 			verdict(nil, slow), verdict(nil, inGuest), verdict(nil, small), verdict(nil, unknown))
 	}

@@ -25,6 +25,7 @@ func TestReadSecret(t *testing.T) {
 		{"writable", "0123456789abcdef", 0o602, "chmod 600"},
 		{"short", "tooshort\n", 0o600, "too few"},
 		{"empty", "", 0o600, "too few"},
+		{"largest", strings.Repeat("x", maxSecret), 0o600, ""},
 		{"huge", strings.Repeat("x", maxSecret+1), 0o600, "more than"},
 	} {
 		path := filepath.Join(dir, c.name)
