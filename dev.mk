@@ -67,7 +67,7 @@ test-no-namespaces: needs-test ## ci-user where user namespaces are denied, and 
 
 # Each part also runs alone. PARTS=… selects some, with the same table at the end.
 PARTS := race nocgo test-no-namespaces test-histories-more test-deliveries faults test-ssh-outages test-releases \
-  test-long-rest test-e2e-rest test-large-watch test-large-soak test-large-accept \
+  test-more-cases test-long-rest test-e2e-rest test-large-watch test-large-soak test-large-accept \
   test-limits test-auto-profile test-nodes-rest test-next-steps test-selftest test-recordings test-defaults-accept test-defaults-data \
   test-rdma test-accept test-ibsim test-nccl test-nccl-timed test-nccl-platforms nvidia \
   test-packages test-image test-dockerfile arm64 test-slurm test-torchrun test-kubernetes test-kubelet page
@@ -102,20 +102,30 @@ test-e2e:
 # A pattern for -run or -skip that matches exactly the tests in a list. It ends in \b, because a second make would expand a dollar sign.
 exactly = ^($(subst $() ,|,$(strip $(1))))\b
 
-# CI skips the long forms of these tests, and the two parts below run them. These try many seeds or large clusters.
+# CI skips the long forms of these tests, and the parts below run them. These try many seeds or large clusters.
 LONG_REST := $(call exactly, TestLikeCoversSeededClusters TestWhatIfNeverBeatsItsLinks TestLikeClaimsNoRateFromSmallSizes \
   TestAccuracy \
   TestHealthyRacksPass TestHealthyRacksPassOnEachAlgorithm TestAutoProfile TestMinutesToAVerdictOnGPUs TestMoreDomainsThanReportedFail \
   TestRetestOfOneNodeOnASlowSwitch TestManyNodesBehindUplinksFitTheBudget TestRetestOfATray TestOversubscription \
   TestRandomDipsFailNoPort TestTrafficBetweenNodes TestCollectivesAllocateNothing)
+# These repeat their quick forms with more seeds or cases.
+MORE_CASES := $(call exactly, TestNoMixtureHidesAFault TestWorseInputsNeverReassure TestNoPassWithoutEvidence TestAllOutputsAgree \
+  TestFirstRandomDeliveries TestFirstDeliveriesWithoutAProfile TestSlowTraysOnTheNetwork TestUnsteadyPortInTheSoakStopsOnlyItsNode \
+  TestUplinkThatBecomesSlowBlamesNoNode TestReplacedNodeFailsForItsCableAndNotForBusyUplinks TestAutoProfileOnUnequalSlots \
+  TestPartThatIsSlowInAllLongRounds TestNodeAloneOnItsLeafFailsOnlyWithEvidence TestSharedProblemExcludesNoNode \
+  TestVariantsAreWhatBashLaunches TestAFailingFileGivesTheFirstLineAndTheStep TestFalseWinnersOfAWorkloadAreRare TestCutAnywhere \
+  TestTimesOfNCCLTests TestRandomSequences)
 # Likewise, all long forms of these packages, as arguments of grep. They repeat their quick tests with more ranks, types and seeds.
 REST_PACKAGES := -e /collectives -e /worker/gpu -e /coordinator/cluster -e /coordinator/pairs
 # These measure on a real clock, one test at a time, and noise makes them measure longer.
 E2E_REST := $(call exactly, TestMachinesWithRDMA TestPairsStreamInGPUMemory TestPairsOfGPUNodesWithoutRDMA TestOversubscribedUplink \
   TestDefaultAcceptanceNamesAHalfSpeedNode TestRepeatNamesWhatGetsSlower TestAcceptWhenOwnKernelsFail TestAcceptWhenOwnKernelsAreWrong \
   TestSuggestedRetestRuns TestProfileOfPairsAndCheck)
-.PHONY: test-long-rest test-e2e-rest
-test-long-rest: ## the long forms that CI leaves out
+.PHONY: test-long-rest test-more-cases test-e2e-rest
+test-more-cases: ## the seeds and cases that CI leaves out
+	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='-v $(REST_PACKAGES)' ONLY='$(MORE_CASES)'
+
+test-long-rest: ## the other long forms that CI leaves out
 	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='-v $(REST_PACKAGES)' ONLY='$(LONG_REST)'
 	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='$(REST_PACKAGES)'
 
@@ -184,8 +194,8 @@ ci-test-build:
 	go list -export -deps -test ./... >/dev/null
 	go list -export -deps -tags=quicklimits ./cmd/busbw >/dev/null
 
-ci-long: ## the long forms and the tests that need root, without those of test-long-rest (root)
-	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='-v $(REST_PACKAGES)' SKIP='$(LONG_REST)'
+ci-long: ## the long forms and the tests that need root, without those of test-more-cases and test-long-rest (root)
+	$(MAKE) test-long AFTER_TEST=1 PACKAGE_FILTER='-v $(REST_PACKAGES)' SKIP='$(MORE_CASES)|$(LONG_REST)'
 
 ci-e2e: ## the long end-to-end tests, without the slow links of make faults and test-e2e-rest (root)
 	$(MAKE) test-e2e AFTER_TEST=1 SKIP='$(SLOW_LINKS)|$(E2E_REST)'
