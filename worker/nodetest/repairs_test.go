@@ -180,7 +180,9 @@ func (w *worker) become(t *testing.T, m *Machine) {
 
 // keepPortsSteady is for a test that runs alone. Other fake ports exceed their rate by up to 60 % in a short test, so that
 // their normal tests look like dips. Steady ports are also slower, so that they do not compete for the CPUs.
+// So is the GPUs' load, which would otherwise delay the threads that move the ports' data.
 func (m *Machine) keepPortsSteady() {
+	m.CUDA = append(m.CUDA, "FAKECUDA_HEAT_US=10000")
 	for link := range m.links {
 		if device, ok := strings.CutPrefix(link, "sys/class/infiniband/"); ok {
 			m.Put(m.Port(device)+"/steady", "1")

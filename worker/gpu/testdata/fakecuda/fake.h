@@ -14,6 +14,7 @@
 //   FAKECUDA_SLOW_SOURCE=1: by that clock, copies out of this device's memory take four times as long
 //   FAKECUDA_SHORT_COPY=in|out|own|peer: such copies succeed, but lose their last 64 bytes
 //   FAKECUDA_THROTTLED=2: by the device's clock, heat takes a quarter longer on this device
+//   FAKECUDA_HEAT_US=10000: by the real clock, a heat kernel takes so long, so that the load of many devices leaves the CPUs free
 //   FAKECUDA_CORRUPT=1:40:8191: the 40th heat kernel on device 1 gets the last bit of thread 8191's checksum wrong
 //   FAKECUDA_P2P=all|none|pairs  FAKECUDA_DMABUF=0  FAKECUDA_C2C=0  FAKECUDA_FLUSH=1 (0: a flush of RDMA writes is refused)
 //   FAKECUDA_ORDERING=100: the device orders RDMA writes by itself (the default from compute capability 9.0 on)

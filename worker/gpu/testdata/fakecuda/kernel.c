@@ -81,7 +81,7 @@ u64 fake_heat(int dev, const struct task *t) {
   int on;
   launches++;
   if (corrupt && sscanf(corrupt, "%d:%llu:%llu", &on, &launch, &thread) == 3 && on == dev && launch == launches && thread < n) to[thread]++;
-  usleep(p->rounds);
+  usleep(fake_env("FAKECUDA_HEAT_US", p->rounds));
   return rounds * (dev == fake_env("FAKECUDA_THROTTLED", -1) ? 1250 : 1000);
 }
 
