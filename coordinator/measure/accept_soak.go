@@ -106,17 +106,20 @@ func (a *acceptRun) soakStage(ctx context.Context, members []cluster.Member) ([]
 	return nil, cmp.Or(err, file.Close())
 }
 
-// blameSlowLinks attributes the slowdown of ports to their paths, if the last pairs have found slow links between switches and no
-// fault in that node. The soak may have given it no partner on its own leaf.
+// blameSlowLinks attributes the slowdown of ports to their paths, if the last pairs have found no fault in that node, and links
+// between switches can explain it. The soak may have given it no partner on its own leaf.
+// Pairs that share links can miss a slow one. It then shows as slowdowns of several nodes, which those pairs do not confirm.
 func blameSlowLinks(r *drift.Report, last *pairs.Report) {
-	if !last.HasSlowLinks() {
+	unconfirmed := sliceutil.Filter(sliceutil.Pointers(r.Findings), func(f *drift.Finding) bool {
+		failsIt := func(c pairs.Culprit) bool { return c.Verdict == record.Fail && slices.Equal(c.Nodes, []string{f.Node}) }
+		return len(f.Ports) > 0 && !slices.ContainsFunc(last.Culprits, failsIt)
+	})
+	areOfSeveralNodes := slices.ContainsFunc(unconfirmed, func(f *drift.Finding) bool { return f.Node != unconfirmed[0].Node })
+	if mayHaveMissedOne := last.Sharing != nil && areOfSeveralNodes; !last.HasSlowLinks() && !mayHaveMissedOne {
 		return
 	}
-	for i, f := range r.Findings {
-		failsIt := func(c pairs.Culprit) bool { return c.Verdict == record.Fail && slices.Equal(c.Nodes, []string{f.Node}) }
-		if len(f.Ports) > 0 && !slices.ContainsFunc(last.Culprits, failsIt) {
-			r.Findings[i].OfPaths = true
-		}
+	for _, f := range unconfirmed {
+		f.OfPaths = true
 	}
 }
 

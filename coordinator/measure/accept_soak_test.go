@@ -14,6 +14,7 @@ import (
 	"busbw/coordinator/drift"
 	"busbw/coordinator/launch"
 	"busbw/coordinator/measure/simcluster"
+	"busbw/coordinator/pairs"
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/hardware/findingid"
 	"busbw/reports/record"
@@ -208,4 +209,46 @@ func TestSoakOnSharedUplinks(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWhichSlowdownsTheLinksCanExplain(t *testing.T) {
+	failsA := pairs.Culprit{Kind: pairs.Node, Nodes: []string{"a"}, Verdict: record.Fail}
+	slowUplink := pairs.Culprit{Kind: pairs.Uplink, GBps: 20, Want: 45}
+	shared := &pairs.Sharing{Ratio: 2}
+	for name, c := range map[string]struct {
+		slowed    string // the node of each slowdown
+		last      pairs.Report
+		explained string
+	}{
+		"own links":                   {"a b", pairs.Report{}, ""},
+		"a slow uplink":               {"a b", pairs.Report{Culprits: []pairs.Culprit{slowUplink, failsA}}, "b"},
+		"one node on shared links":    {"a a", pairs.Report{Sharing: shared}, ""},
+		"two nodes on shared links":   {"a b", pairs.Report{Sharing: shared}, "a b"},
+		"one of the two is confirmed": {"a b", pairs.Report{Sharing: shared, Culprits: []pairs.Culprit{failsA}}, ""},
+		"one of three is confirmed":   {"a b c", pairs.Report{Sharing: shared, Culprits: []pairs.Culprit{failsA}}, "b c"},
+	} {
+		r := &drift.Report{}
+		for node := range strings.FieldsSeq(c.slowed) {
+			r.Findings = append(r.Findings, drift.Finding{Node: node, Ports: []string{"mlx5_0:1"}})
+		}
+		blameSlowLinks(r, &c.last)
+		ofPaths := sliceutil.Filter(r.Findings, func(f drift.Finding) bool { return f.OfPaths })
+		if got := sliceutil.Map(ofPaths, func(f drift.Finding) string { return f.Node }); strings.Join(got, " ") != c.explained {
+			t.Errorf("%s: the links explain %q, expected %q", name, got, c.explained)
+		}
+	}
+}
+
+// Among colliding routes, the last pairs do not find this uplink.
+func TestUplinkThatOnlyTheSoakShowsFailsNoNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	simulate(t, "accept", func(t *testing.T) {
+		a := newSiteAcceptance(t, 11, 48, 2, simcluster.ECMP)
+		uplinkInSoak(a)
+		if got := a.run(t); got.OK() || strings.Contains(statusLetters(got.Report), "f") {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
 }

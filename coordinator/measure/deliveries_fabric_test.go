@@ -193,11 +193,12 @@ func TestSlowNodesOfBlocksMeetEachOther(t *testing.T) {
 }
 
 // Colliding routes and an uplink that slows down in the usual rounds leave many slow paths, and only those are repeated.
+// With seed 191, the two nodes of a leaf are slow in different directions.
 func TestRepeatsAcrossASlowUplinkFailNoPort(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes some seconds")
 	}
-	for _, seed := range []uint64{17045, 530054} {
+	for _, seed := range []uint64{17045, 530054, 191} {
 		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
 			n := newDeliveryTally()
 			if fabricRows()[0].play(t, seed, n); n.wronged > 0 || n.accepted > 0 {

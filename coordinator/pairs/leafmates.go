@@ -64,7 +64,7 @@ func (t *Table) proposeLeafMates(r *Report) {
 		isFailing[slices.Index(t.Nodes, c.Nodes[0])] = true
 	}
 	for _, c := range failing {
-		for _, mate := range t.likelyLeafMates(c, isFailing) {
+		for _, mate := range t.likelyLeafMates(c, isFailing, t.asSlowInOtherDirection(c, failing)) {
 			probes := t.probesOfCulprit(c, mate)
 			isFastWithMate := func(s Sample) bool { return c.Covers(t, s) && (s.A == mate || s.B == mate) && s.Value >= c.Want }
 			if !slices.ContainsFunc(t.Bandwidth, isFastWithMate) {
@@ -76,9 +76,21 @@ func (t *Table) proposeLeafMates(r *Report) {
 	r.dedupProbes(t)
 }
 
-// likelyLeafMates returns the nodes with which a slow port was fast, and then those that were as slow as it with the most
-// partners. All are slow with others too. Tests alone do not count, so that the probes do not change the choice.
-func (t *Table) likelyLeafMates(c *Culprit, isFailing []bool) (mates []int) {
+// asSlowInOtherDirection returns the other nodes that fail at the rate of c, but in the other [Direction]. The search for groups
+// has not paired them with it, because that looks at one direction at a time.
+func (t *Table) asSlowInOtherDirection(c *Culprit, failing []*Culprit) (nodes []int) {
+	for _, o := range failing {
+		isAsSlow := !straggler.PairBandwidth.Slow(min(c.GBps, o.GBps), max(c.GBps, o.GBps))
+		if o.Direction != c.Direction && o.Nodes[0] != c.Nodes[0] && isAsSlow {
+			nodes = append(nodes, slices.Index(t.Nodes, o.Nodes[0]))
+		}
+	}
+	return nodes
+}
+
+// likelyLeafMates returns the nodes that are alike, or with which a slow port was fast, and then those that were as slow as it with the
+// most partners. All are slow with others too. Tests alone do not count, so that the probes do not change the choice.
+func (t *Table) likelyLeafMates(c *Culprit, isFailing []bool, alike []int) (mates []int) {
 	node := slices.Index(t.Nodes, c.Nodes[0])
 	wasFast, slowWith := make([]bool, len(t.Nodes)), make([]map[int]bool, len(t.Nodes))
 	for _, s := range t.Bandwidth {
@@ -96,13 +108,13 @@ func (t *Table) likelyLeafMates(c *Culprit, isFailing []bool) (mates []int) {
 		}
 	}
 	rank := func(n int) int {
-		if isOnItsLeaf := t.leaf(n) != "" && t.leaf(n) == t.leaf(node); wasFast[n] || isOnItsLeaf {
+		if isOnItsLeaf := t.leaf(n) != "" && t.leaf(n) == t.leaf(node); wasFast[n] || isOnItsLeaf || slices.Contains(alike, n) {
 			return len(t.Nodes)
 		}
 		return len(slowWith[n])
 	}
 	for n := range t.Nodes {
-		if len(slowWith[n]) >= minWitnesses || wasFast[n] && isFailing[n] {
+		if len(slowWith[n]) >= minWitnesses || wasFast[n] && isFailing[n] || slices.Contains(alike, n) {
 			mates = append(mates, n)
 		}
 	}
