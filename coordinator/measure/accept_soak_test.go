@@ -239,16 +239,18 @@ func TestWhichSlowdownsTheLinksCanExplain(t *testing.T) {
 	}
 }
 
-// Among colliding routes, the last pairs do not find this uplink.
-func TestUplinkThatOnlyTheSoakShowsFailsNoNode(t *testing.T) {
+// The uplink of seed 11 slows healthy ports in the soak. That of seed 44 becomes slow only in its last seconds.
+func TestLateUplinkAmongCollisionsFailsTheClusterButNoNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes some seconds")
 	}
-	simulate(t, "accept", func(t *testing.T) {
-		a := newSiteAcceptance(t, 11, 48, 2, simcluster.ECMP)
-		uplinkInSoak(a)
-		if got := a.run(t); got.OK() || strings.Contains(statusLetters(got.Report), "f") {
-			t.Error(screenOf(t, got.Report))
-		}
-	})
+	for seed, ports := range map[uint64]int{11: 2, 44: 1} {
+		simulate(t, fmt.Sprint(seed), func(t *testing.T) {
+			a := newSiteAcceptance(t, seed, 48, ports, simcluster.ECMP)
+			uplinkInSoak(a)
+			if got := a.run(t); got.OK() || strings.Contains(statusLetters(got.Report), "f") {
+				t.Error(screenOf(t, got.Report))
+			}
+		})
+	}
 }

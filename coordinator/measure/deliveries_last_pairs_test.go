@@ -26,6 +26,7 @@ func lastPairsRows() []deliveryRow {
 		{"soak-cable", 18, all, []int{2, simcluster.HGXPorts}, []int{8}, cableInSoak, caught},
 		{"soak-uplink", 12, all, few, []int{12, 48}, uplinkInSoak, []deliveryGoal{noneAccepted}},
 		{"after-pairs", 18, all, few, []int{8}, cableAfterPairStage, caught},
+		{"hidden-uplink", 24, all[1:], few, []int{24, 48}, slowUplinkAmongSharedOnes, []deliveryGoal{noneAccepted}},
 		{"large-uplink", 8, all[2:], []int{1}, []int{128}, slowUplinkOfALargeLeaf, []deliveryGoal{noneAccepted}},
 	}
 }
@@ -57,6 +58,12 @@ func uplinkInSoak(a *siteAcceptance) {
 // cableAfterPairStage slows a cable in the collectives. The pair stage of eight nodes on a non-blocking fabric has ended by 100 s.
 func cableAfterPairStage(a *siteAcceptance) {
 	a.AddFault(simcluster.LateCable).From = time.Duration(100+rand.New(rand.NewPCG(a.Seed, 5)).IntN(80)) * time.Second
+}
+
+// slowUplinkAmongSharedOnes often leaves a pair no less than it would get under load anyway.
+func slowUplinkAmongSharedOnes(a *siteAcceptance) {
+	a.LeafNodes, a.QueuePairs, a.opts.Profile = 4, 1, profile.NewAuto()
+	a.AddFault(simcluster.SlowUplinks).Share = 0.3 + 0.5*rand.New(rand.NewPCG(a.Seed, 6)).Float64()
 }
 
 func slowUplinkOfALargeLeaf(a *siteAcceptance) {

@@ -137,8 +137,8 @@ type components struct {
 	edges     [][]edge
 }
 
-func newComponents(edges [][]edge) *components {
-	p := &components{of: make([]int, len(edges)), edges: edges}
+// connectedSets returns the component of each node, and the members of each component, the largest first.
+func connectedSets(edges [][]edge) (of []int, sets [][]int) {
 	seen := make([]bool, len(edges))
 	for start := range edges {
 		if seen[start] {
@@ -155,14 +155,21 @@ func newComponents(edges [][]edge) *components {
 			}
 		}
 		slices.Sort(members)
-		p.members = append(p.members, members)
+		sets = append(sets, members)
 	}
-	slices.SortStableFunc(p.members, func(a, b []int) int { return len(b) - len(a) })
-	for i, ns := range p.members {
+	slices.SortStableFunc(sets, func(a, b []int) int { return len(b) - len(a) })
+	of = make([]int, len(edges))
+	for i, ns := range sets {
 		for _, n := range ns {
-			p.of[n] = i
+			of[n] = i
 		}
 	}
+	return of, sets
+}
+
+func newComponents(edges [][]edge) *components {
+	p := &components{edges: edges}
+	p.of, p.members = connectedSets(edges)
 	p.edgeCount = make([]uint8, len(p.members)*len(p.members))
 	for n, ts := range edges {
 		for _, t := range ts {

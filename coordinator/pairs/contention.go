@@ -100,6 +100,7 @@ type contention struct {
 	slowAlone bool
 
 	groups *grouping // nil if the shared links were not located
+	reach  []reach   // by rail
 }
 
 // findContention returns nil unless some pairs were fast alone, and slow in two tests together with other pairs.
@@ -115,7 +116,7 @@ func (t *Table) findContention() *contention {
 	c.rate[OneWay] = max(peakLevel(c.tests, OneWay), c.rate[Both])
 	c.slowAlone = straggler.SharedLink.Slow(c.bestAlone, c.rate[Both])
 	c.best = t.bestOfUnits(c.tests)
-	c.groups = c.locate()
+	c.groups, c.reach = c.locate(), c.reachByRail()
 	if !c.slowAlone && c.noisy() {
 		return nil
 	}
@@ -129,7 +130,9 @@ func (c *contention) noisy() bool {
 	for _, x := range c.tests {
 		if x.pairs <= c.lightPairs() {
 			for _, s := range x.samples {
-				light = light.plus(c.contended(s))
+				if !c.reach[s.Rail].separates(s) { // a slow uplink is no noise
+					light = light.plus(c.contended(s))
+				}
 			}
 		}
 	}
@@ -244,6 +247,9 @@ func (c *contention) counts(x *roundTest, s Sample) bool {
 	if x.pairs <= c.lightPairs() || s.Value >= (1-sameLevelShare*straggler.PairBandwidth.Margin())*c.rate[s.Direction] {
 		return true
 	}
+	if r := c.reach[s.Rail]; r.areApart(r.of[s.A], r.of[s.B]) {
+		return true
+	}
 	if c.groups == nil || !c.groups.reliable {
 		return false
 	}
@@ -265,7 +271,7 @@ func (c *contention) withoutContention() *Table {
 		byNumber[c.tests[i].samples[0].Test] = &c.tests[i]
 	}
 	view := *c.t
-	view.uncontended = true
+	view.uncontended, view.keepsGap = true, slices.ContainsFunc(c.reach, reach.hasGap)
 	view.Bandwidth = slices.DeleteFunc(slices.Clone(c.t.Bandwidth), func(s Sample) bool {
 		x := byNumber[s.Test]
 		return x != nil && !c.counts(x, s)

@@ -10,8 +10,10 @@ import (
 // halvingContention returns a contention on the last rail, in which every port can reach 100 GB/s and the witnesses get half.
 func halvingContention(samples string) *contention {
 	t := tableOf(samples)
-	return &contention{t: t, tests: t.roundTests(), rail: t.Rails - 1, rate: [2]float64{100, 100}, alone: 100, together: 50,
+	c := &contention{t: t, tests: t.roundTests(), rail: t.Rails - 1, rate: [2]float64{100, 100}, alone: 100, together: 50,
 		best: slices.Repeat([]float64{100}, t.unit(len(t.Nodes), 0, sends))}
+	c.reach = c.reachByRail()
+	return c
 }
 
 func TestOnlyTestsOfMostRailsAreRounds(t *testing.T) {

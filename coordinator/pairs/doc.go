@@ -10,7 +10,8 @@
 //   - It flags the largest parts that explain the slow pairs: gaps between groups, leaf switches, ports, paths.
 //
 // Before that, it leaves out the samples that an oversubscribed uplink slowed (contention.go); [Survey] adds the
-// measurements for that. If other jobs use the uplinks, it judges the ports only by quiet paths, and passes none (traffic.go).
+// measurements for that, and those that tell a slow uplink from a shared one (reach.go).
+// If other jobs use the uplinks, it judges the ports only by quiet paths, and passes none (traffic.go).
 //
 // These steps take the best of repeated samples, so they miss a port that is slow only at times. For that, [Search] adds long
 // rounds. Statistics choose the suspects (suspects.go), and only a trial beside a control pair fails one (trial.go). unsteady.go turns

@@ -90,7 +90,7 @@ func (l *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 		forward = forward && showsGap(g.forward)
 		backward = backward && showsGap(g.backward)
 	}
-	gbps, _ := gapBandwidth(gaps)
+	gbps, _ := l.gapBandwidth(gaps)
 	cu := Culprit{Kind: Uplink, Leaf: name, Verdict: record.Fail, Confidence: record.ConfidenceHigh, GBps: gbps, Why: []string{
 		fmt.Sprintf("%d of the %d paths between them are slow (%s, typical %s), and the paths within each group are fast",
 			slow, all, formatGBps(gbps), formatGBps(l.lv.Typical)),
@@ -117,16 +117,16 @@ func (l *locator) flagGap(p *partition, name string, leaves []string, gaps []*ga
 	l.flagUplinkOf(p, cu)
 }
 
-// gapBandwidth returns the GB/s of the slow routes across gaps. If they were faster alone, they shared the link in
-// the rounds, and only the values measured alone count.
-func gapBandwidth(gaps []*gap) (gbps float64, shared bool) {
+// gapBandwidth returns the GB/s of the slow routes across gaps. If they were faster alone, or all pairs are, they shared the
+// link in the rounds, and only the values measured alone count.
+func (l *locator) gapBandwidth(gaps []*gap) (gbps float64, shared bool) {
 	var all, alone []float64
 	for _, g := range gaps {
 		for _, r := range g.slow {
 			all = append(all, r.value())
 			if r.timesAlone > 0 {
 				alone = append(alone, r.value())
-				shared = shared || r.concurrent > 0 && straggler.SharedLink.Slow(r.concurrent, r.alone)
+				shared = shared || l.t.keepsGap || r.concurrent > 0 && straggler.SharedLink.Slow(r.concurrent, r.alone)
 			}
 		}
 	}
@@ -151,7 +151,7 @@ func (l *locator) flagUplinkOf(p *partition, cu Culprit) {
 // proposeGapProbes proposes to measure some routes across each gap again, alone. If the routes of a small gap share
 // its link, it proposes all, so that the matrix does not mix both kinds of value.
 func (l *locator) proposeGapProbes(gaps []*gap) {
-	if _, shared := gapBandwidth(gaps); shared && len(gaps) == 1 && len(gaps[0].slow) <= maxProbes/2 {
+	if _, shared := l.gapBandwidth(gaps); shared && len(gaps) == 1 && len(gaps[0].slow) <= maxProbes/2 {
 		for _, r := range gaps[0].slow {
 			l.report.Next = append(l.report.Next, l.t.probe(r.a, r.b, r.rail, l.lv.Direction))
 		}
@@ -168,7 +168,7 @@ func (l *locator) proposeGapProbes(gaps []*gap) {
 
 // flagAllGaps reports that all groups are slow with each other: the links between them are slow or oversubscribed.
 func (l *locator) flagAllGaps(p *partition) {
-	gbps, _ := gapBandwidth(p.gaps)
+	gbps, _ := l.gapBandwidth(p.gaps)
 	var names, leaves []string
 	for g := range p.members {
 		if g == 4 {

@@ -108,7 +108,7 @@ func TestVerdictOnOneGap(t *testing.T) {
 	l.flagGaps()
 	expectByRule(t, "the evidence counts both directions", "[6 12 50 100]", printedNumbers(l.report.Culprits[0].Why...))
 	for concurrent, want := range map[float64]string{0: "20 false", 0.5: "70 true"} {
-		gbps, shared := gapBandwidth([]*gap{{slow: []*route{{concurrent: concurrent, alone: 70, timesAlone: 1}, {concurrent: 10}}},
+		gbps, shared := l.gapBandwidth([]*gap{{slow: []*route{{concurrent: concurrent, alone: 70, timesAlone: 1}, {concurrent: 10}}},
 			{slow: []*route{{concurrent: 20}}}})
 		expectByRule(t, "sharing takes a measurement under load", want, gbps, shared)
 	}

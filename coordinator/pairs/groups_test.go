@@ -173,6 +173,7 @@ func TestKnownWitnesses(t *testing.T) {
 func TestSamplesThatCountUnderContention(t *testing.T) {
 	g := &grouping{of: []int{0, 0, 1, 1, -1}, members: [][]int{{0, 1}, {2, 3}}, capacity: [][]float64{{1}, {4}}, reliable: true}
 	c := &contention{t: tableOf("0-63=1"), rate: [2]float64{200, 100}, alone: 100, together: 44, groups: g}
+	c.reach = c.reachByRail()
 	counts := func(pairs int, samples string) (all []bool) {
 		for _, s := range tableOf(samples).Bandwidth {
 			all = append(all, c.counts(&roundTest{pairs: pairs}, s))

@@ -22,6 +22,10 @@ func (r *Report) WithFindingsOf(later *Report) *Report {
 			c.weaken(slowLinksExplain)
 		}
 		both.addLaterCulprit(c)
+		covers := func(lv Level) bool { return lv.Covers(&c) }
+		if !slices.ContainsFunc(both.Levels, covers) { // a culprit is described against its level
+			both.Levels = slices.Concat(both.Levels, sliceutil.Filter(later.Levels, covers))
+		}
 	}
 	for _, node := range later.Good() { // an unsteady port may have explained the doubt about it
 		implicates := func(c Culprit) bool { return c.implicates(node) }

@@ -73,6 +73,15 @@ func TestPartThatBecomesSlowerHasItsLaterRate(t *testing.T) {
 	}
 }
 
+func TestLaterCulpritBringsALevelThatIsMissing(t *testing.T) {
+	path := Culprit{Kind: Path, Nodes: []string{"a", "b"}, Direction: Both, Verdict: record.Fail, GBps: 30}
+	first := &Report{Levels: []Level{{Direction: OneWay, Typical: 48}}}
+	r := first.WithFindingsOf(&Report{Culprits: []Culprit{path}, Levels: []Level{{Direction: OneWay}, {Direction: Both, Typical: 47}}})
+	if len(r.Levels) != 2 || r.Levels[0].Typical != 48 || r.Levels[1].Typical != 47 {
+		t.Errorf("%+v", r.Levels)
+	}
+}
+
 func TestLaterSuspectsAreAddedToEarlierOnes(t *testing.T) {
 	suspects := func(gbps float64, nodes ...string) []Culprit {
 		return []Culprit{{Kind: Undecided, Nodes: nodes, Verdict: record.Warn, GBps: gbps, SharedLoss: true}}

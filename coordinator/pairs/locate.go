@@ -49,11 +49,11 @@ func (t *Table) locate(lv Level, routes []route, before []*partition, few bool) 
 		t: t, sparse: few, earlier: before, lv: lv, onlyApart: true, routes: routes, report: &Report{},
 		explained: map[int]bool{}, byLeafSwitch: map[int]bool{}, slowPaths: map[railPath]bool{},
 	}
-	if !t.uncontended {
+	if !t.uncontended || t.keepsGap {
 		c.findPartitions()
-		if c.flagIfTooSparse() {
-			return c
-		}
+	}
+	if !t.uncontended && c.flagIfTooSparse() {
+		return c
 	}
 	slow := c.slowLeafPairs()
 	c.observed = t.observations(lv.Direction, func(s *Sample) bool {

@@ -28,8 +28,8 @@ type survey struct {
 }
 
 // Survey adds the measurements by which [Judge] tells shared links from slow nodes. It measures some slow pairs
-// alone, and repeats their round. If they are slow only together, it measures each port without contention, and
-// searches for the groups that share an uplink. If they are slow alone too, it looks for other traffic. Otherwise it repeats
+// alone, and repeats their round. If they are slow only together, it measures each port and uplink without contention,
+// and searches for the groups that share an uplink. If they are slow alone too, it looks for other traffic. Otherwise it repeats
 // the rounds that a burst may have slowed. It returns the first error of measure or Judge.
 func Survey(t *Table, l Limits, measure MeasureFunc) error {
 	if t.OneMachine || len(t.Nodes) < 2*minWitnesses {
@@ -58,7 +58,10 @@ func Survey(t *Table, l Limits, measure MeasureFunc) error {
 	if err := s.searchGroups(); err != nil {
 		return err
 	}
-	return s.measurePorts() // the search may have refuted the groups by which a port was cleared
+	if err := s.measurePorts(); err != nil { // the search may have refuted the groups by which a port was cleared
+		return err
+	}
+	return s.connectSets()
 }
 
 // loadUplinks pairs every node with one of another leaf, if the leaves are known. The regular rounds may never fill
@@ -156,11 +159,18 @@ func (s *survey) measurePorts() error {
 		if len(rounds) == 0 {
 			return nil
 		}
-		for _, round := range rounds {
-			for _, w := range directions() {
-				if err := s.measure(round, w); err != nil {
-					return err
-				}
+		if err := s.measureEachWay(rounds); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *survey) measureEachWay(rounds [][][2]int) error {
+	for _, round := range rounds {
+		for _, w := range directions() {
+			if err := s.measure(round, w); err != nil {
+				return err
 			}
 		}
 	}

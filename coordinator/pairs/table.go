@@ -85,6 +85,7 @@ type Table struct {
 	overTCP     bool                // also on NCCL's sockets
 	history     bool                // the samples are the newest of a watch, whose course package drift judges
 	uncontended bool                // the samples that a shared link may have slowed are left out, so they show no groups
+	keepsGap    bool                // except for those between nodes that are also slow with each other without contention
 	onlyRails   []int               // the samples of other rails are left out; nil: none are
 	meanShares  meanShares          // for Limits.OfMedians
 
