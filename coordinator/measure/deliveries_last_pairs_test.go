@@ -71,6 +71,20 @@ func slowUplinkOfALargeLeaf(a *siteAcceptance) {
 	a.AddFault(simcluster.SlowUplinks).Share = 0.4
 }
 
+// The rounds of this seed pair no two nodes of the slow leaf, and one of them is slow in the other direction than the rest.
+func TestNodeMeetsTheLeafMatesThatOthersFound(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes some seconds")
+	}
+	simulate(t, "accept", func(t *testing.T) {
+		a := newSiteAcceptance(t, 135, 48, 2, simcluster.ECMP)
+		slowUplinkAmongSharedOnes(a)
+		if got := a.run(t); got.OK() || strings.Contains(statusLetters(got.Report), "f") {
+			t.Error(screenOf(t, got.Report))
+		}
+	})
+}
+
 // No round of these soaks is slower than an earlier one, so only the last pairs can show the cable.
 func TestSoakEndsWithThePairStage(t *testing.T) {
 	for _, c := range skiptest.First(2, []struct {

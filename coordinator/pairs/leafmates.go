@@ -64,7 +64,7 @@ func (t *Table) proposeLeafMates(r *Report) {
 		isFailing[slices.Index(t.Nodes, c.Nodes[0])] = true
 	}
 	for _, c := range failing {
-		for _, mate := range t.likelyLeafMates(c, isFailing, t.asSlowInOtherDirection(c, failing)) {
+		for _, mate := range t.likelyLeafMates(c, isFailing, t.asSlowButNotPaired(c, r)) {
 			probes := t.probesOfCulprit(c, mate)
 			isFastWithMate := func(s Sample) bool { return c.Covers(t, s) && (s.A == mate || s.B == mate) && s.Value >= c.Want }
 			if !slices.ContainsFunc(t.Bandwidth, isFastWithMate) {
@@ -76,12 +76,13 @@ func (t *Table) proposeLeafMates(r *Report) {
 	r.dedupProbes(t)
 }
 
-// asSlowInOtherDirection returns the other nodes that fail at the rate of c, but in the other [Direction]. The search for groups
-// has not paired them with it, because that looks at one direction at a time.
-func (t *Table) asSlowInOtherDirection(c *Culprit, failing []*Culprit) (nodes []int) {
-	for _, o := range failing {
+// asSlowButNotPaired returns the other nodes that are slow at the rate of c, and fail in the other [Direction] or have found a mate.
+// The search for groups has not paired them with it, because that looks at one direction and rail at a time.
+func (t *Table) asSlowButNotPaired(c *Culprit, r *Report) (nodes []int) {
+	for _, o := range r.Culprits {
 		isAsSlow := !straggler.PairBandwidth.Slow(min(c.GBps, o.GBps), max(c.GBps, o.GBps))
-		if o.Direction != c.Direction && o.Nodes[0] != c.Nodes[0] && isAsSlow {
+		failsOtherwise := o.failsWithoutTrial() && !o.likeOthers && o.Direction != c.Direction
+		if (failsOtherwise || o.hasMate) && o.Nodes[0] != c.Nodes[0] && isAsSlow {
 			nodes = append(nodes, slices.Index(t.Nodes, o.Nodes[0]))
 		}
 	}

@@ -30,6 +30,7 @@ async function drawCharts() {
   const frame = () => new Promise(requestAnimationFrame);
   const blank = [];
   await frame();
+  await frame(); // a ResizeObserver runs after the callbacks of its frame
   for (const [i, at] of [...document.querySelectorAll('.chart')].entries()) {
     if (!at.checkVisibility()) continue;
     for (const end = Date.now() + 10000; !at.querySelector('svg path') && Date.now() < end; await frame()) at.scrollIntoView();
