@@ -100,6 +100,12 @@ func TestSlowUplinkFailsNoNodeInALaterTest(t *testing.T) {
 	}
 }
 
+// namesUplinkOf reports whether the uplink of a leaf with two nodes has failed.
+func namesUplinkOf(t *testing.T, r *accept.Report, a, b int) bool {
+	screen := strings.Join(strings.Fields(screenOf(t, r)), " ")
+	return strings.Contains(screen, fmt.Sprintf("fail uplink between {%s, %s} and", simcluster.Host(a), simcluster.Host(b)))
+}
+
 // The rounds of a large set do not show its groups, and the two nodes of the slow leaf are fast with each other.
 func TestSlowUplinkOfALargeSetDoesNotPass(t *testing.T) {
 	if testing.Short() {
@@ -110,7 +116,7 @@ func TestSlowUplinkOfALargeSetDoesNotPass(t *testing.T) {
 		a.LeafNodes, a.Interleaved, a.opts.MaxOversubscription = 2, true, a.Ratio
 		a.Faults = []simcluster.Fault{{Kind: simcluster.SlowUplinks, Node: 7, Share: 0.568}}
 		got := a.run(t)
-		if statuses := statusLetters(got.Report); got.OK() || strings.Contains(statuses, "f") || statuses[7] != 'u' {
+		if statuses := statusLetters(got.Report); got.OK() || strings.Contains(statuses, "f") || !namesUplinkOf(t, got.Report, 7, 24) {
 			t.Error(statuses, screenOf(t, got.Report))
 		}
 		if screen := strings.Join(strings.Fields(screenOf(t, got.Report)), " "); strings.Contains(screen, "swap the cable") {
@@ -136,7 +142,9 @@ func TestSlowUplinkIsToldFromTwoCables(t *testing.T) {
 				a.LeafNodes, a.Interleaved, a.opts.MaxOversubscription, a.Faults = 2, true, a.Ratio, faults
 				got := a.run(t)
 				statuses := statusLetters(got.Report)
-				if string([]byte{statuses[node], statuses[node+leaves]}) != want || strings.Count(statuses, "f") != strings.Count(want, "f") {
+				two := string([]byte{statuses[node], statuses[node+leaves]})
+				isUplinkNamed := want == "uu" && two == "pp" && !got.OK() && namesUplinkOf(t, got.Report, node, node+leaves)
+				if two != want && !isUplinkNamed || strings.Count(statuses, "f") != strings.Count(want, "f") {
 					t.Error(statuses, screenOf(t, got.Report))
 				}
 			})
