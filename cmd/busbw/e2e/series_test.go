@@ -13,10 +13,13 @@ import (
 	"busbw/reports/store"
 )
 
+// Only a healthy series suggests a plan. The links are limited, because a busy CPU would otherwise make a node look slow.
 func TestSeriesOverSSH(t *testing.T) {
 	t.Parallel()
-	l := newSSHLab(t, "", "")
-	const run = "busbw run --ssh n1,n2,n0 --ranks 2 --op all_gather --sizes 64K,1M -n 2 -w 1 --output a,b.jsonl --nodes "
+	const rate = "100mbit"
+	l := newSSHLab(t, rate, rate)
+	l.on(t, l.login(), "tc qdisc add dev eth0 root tbf rate "+rate+" burst 32kb latency 200ms")
+	const run = "busbw run --ssh n1,n2,n0 --ranks 2 --op all_gather --sizes 2M,4M -n 3 -w 1 --output a,b.jsonl --nodes "
 	l.run(exitUsage, run+"4,1", "--nodes is 4")
 	out := l.run(exitOK, run+"3,1,2")
 	results, _, err := store.ReadFile(l.home(2) + "/a,b.jsonl")
@@ -28,7 +31,11 @@ func TestSeriesOverSSH(t *testing.T) {
 			t.Errorf("result %d is of %v, want %v", i, r.Hosts, want)
 		}
 	}
-	l.run(exitOK, regexp.MustCompile(`busbw plan .*`).FindString(out)+" --format sheet", ",12,24,")
+	plan := regexp.MustCompile(`busbw plan .*`).FindString(out)
+	if plan == "" {
+		t.Fatalf("the run suggests no plan:\n%s", out)
+	}
+	l.run(exitOK, plan+" --format sheet", ",12,24,")
 }
 
 // Each further node has a slower link, so a count that ran on other hosts would differ by a third or more.
