@@ -297,6 +297,7 @@ func TestDirectoriesOfNodes(t *testing.T) {
 		"no tool output":  {files{"vega/nccl.log": log("vega")}, exitFail, exitFail, "unverified: vega"},
 		"nothing":         {files{"vega/.keep": ""}, exitFail, exitFail, ""},
 		"no command":      {files{"ibstat.err": notRun}, exitFail, exitFail, ""},
+		"no answer":       {files{"ibstat.err": "clush: vega: command timeout\n"}, exitFail, exitFail, ""},
 		"empty archive":   {files{"vega.tar.gz": ""}, exitFail, exitFail, ""},
 		"another archive": {files{"rigel.tar": tarOf(t, "rigel/ibstat.txt", portOutput("Down", "Polling"))}, exitFail, exitFail, ""},
 		"its own archive": {files{"rigel/rigel.tar": tarOf(t, "rigel/ibstat.txt", ports)}, exitOK, exitOK, ""},

@@ -241,6 +241,13 @@ func TestARemoteExitFailsOnlyAHostWithoutItsTest(t *testing.T) {
 	}
 }
 
+func TestEachHostOfALostSetFails(t *testing.T) {
+	got, _ := importText(t, onHosts(slowInPlace)+"clush: gpu[3-5] (3): exited with exit code 255\n")
+	if len(got.Findings) != 2 || got.Findings[0].Subject != "gpu4" || got.Findings[1].Subject != "gpu5" {
+		t.Errorf("findings %+v, want those of gpu4 and gpu5", got.Findings)
+	}
+}
+
 func TestUnequalHalves(t *testing.T) {
 	if got, _ := importText(t, slowInPlace); !strings.Contains(fmt.Sprint(got.Runs[0].Notes), "in place is much slower") {
 		t.Errorf("%+v", got)

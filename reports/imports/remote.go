@@ -3,33 +3,38 @@ package imports
 import (
 	"slices"
 
-	"busbw/reports/base/lazyregexp"
+	"busbw/reports/base/textfmt"
 	"busbw/reports/hardware/findingid"
+	"busbw/reports/imports/lineprefix"
 	"busbw/reports/imports/nccllog"
 	"busbw/reports/imports/parser"
 	"busbw/reports/record"
 	"busbw/reports/record/nodename"
 )
 
-// remoteEnd matches what pdsh and clush print about a host whose command has failed.
-var remoteEnd = lazyregexp.New(`^(?:pdsh@\S+|clush): ([\w.-]+): ` +
-	`(?:(?:\S+ )?(?:exited with exit code|killed by signal) \d|command timeout)`)
-
-// A remoteExit is such a line. It shows no fault by itself, because grep and pkill also exit with 1.
+// A remoteExit is a line of pdsh or clush about a host. It shows no fault by itself, because grep and pkill also exit with 1.
 type remoteExit struct {
 	host string
 	line nccllog.Quote
 }
 
-// parseRemoteExit notes a line that remoteEnd matches.
+// parseRemoteExit notes the hosts of a [lineprefix.RemoteEnd].
 func (l *logReader) parseRemoteExit(line []byte) {
 	const maxText = 300
 	if line[0] != 'p' && line[0] != 'c' || len(l.remoteExits) >= parser.MaxHosts {
 		return
 	}
-	if m := remoteEnd.FindSubmatch(line); m != nil {
-		text, _ := record.QuoteLine(string(line), maxText)
-		l.remoteExits = append(l.remoteExits, remoteExit{string(m[1]), nccllog.Quote{Text: text, Line: l.LineNo}})
+	end, ok := lineprefix.ParseRemoteEnd(string(line))
+	if !ok {
+		return
+	}
+	hosts, err := textfmt.ParseHostlistUpTo(end.Hosts, parser.MaxHosts-len(l.remoteExits))
+	if err != nil {
+		hosts = []string{end.Hosts}
+	}
+	text, _ := record.QuoteLine(string(line), maxText)
+	for _, host := range hosts {
+		l.remoteExits = append(l.remoteExits, remoteExit{host, nccllog.Quote{Text: text, Line: l.LineNo}})
 	}
 }
 

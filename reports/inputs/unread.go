@@ -11,6 +11,7 @@ import (
 	"busbw/reports/base/sliceutil"
 	"busbw/reports/base/textfmt"
 	"busbw/reports/base/textio"
+	"busbw/reports/imports/lineprefix"
 	"busbw/reports/store"
 )
 
@@ -129,21 +130,27 @@ func (c *census) addUnknown(path string, cause error) {
 	}
 }
 
-var (
-	// noOutput matches a text that is empty, or ends with the shell's reason for not running a command.
-	noOutput = lazyregexp.New(`(?:^|: (?:command )?not found|: No such file or directory|: Permission denied)\s*$`)
-	// notRun matches the line of pdsh or clush about a host whose shell did not start the command, or whose ssh failed.
-	notRun = lazyregexp.New(`(?m)^(?:pdsh@\S+|clush): (\S+): .*exited with exit code (?:126|127|255)\b`)
-)
+// noOutput matches a text that is empty, or ends with the shell's reason for not running a command.
+var noOutput = lazyregexp.New(`(?:^|: (?:command )?not found|: No such file or directory|: Permission denied)\s*$`)
+
+// notRunOn returns the first hosts on which pdsh or clush could not run its command, or "".
+func notRunOn(text []byte) string {
+	for line := range strings.Lines(string(text)) {
+		if end, ok := lineprefix.ParseRemoteEnd(line); ok && end.DidNotRun() {
+			return end.Hosts
+		}
+	}
+	return ""
+}
 
 // addBlank adds a text in which nothing was recognized, in addition to addUnknown.
 func (c *census) addBlank(path string) {
 	const maxBytes = 64 << 10
 	text, err := textio.ReadFile(path, maxBytes)
-	switch host := notRun.FindSubmatch(text); {
+	switch hosts := notRunOn(text); {
 	case err != nil:
-	case host != nil:
-		c.addDamaged(path, fmt.Errorf("%s: the command did not run on %s", path, textfmt.SanitizeCell(string(host[1]))))
+	case hosts != "":
+		c.addDamaged(path, fmt.Errorf("%s: the command did not run on %s", path, textfmt.SanitizeCell(hosts)))
 	case len(text) == 0 && store.IsArchive(path):
 		c.addDamaged(path, fmt.Errorf("%s: %w", path, textio.ErrEmpty))
 	case store.HasInputSuffix(path) && noOutput.Match(text):

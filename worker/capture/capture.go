@@ -278,6 +278,7 @@ func judgeSections(all []parsedSection, device string, gbps float64) (got Readin
 		d.judgeRates(gbps),
 		judge.GIDAgreement(d.gids),
 		section.UnreadNodes(sections, recognized),
+		section.LostNodes(sections, recognized),
 	)
 	got.Findings = append(got.Findings, section.UnclearNodes(sections, got.Findings)...)
 	return got

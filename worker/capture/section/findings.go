@@ -53,6 +53,19 @@ func UnreadNodes(all []Section, recognized map[string]bool) (out []record.Findin
 	return out
 }
 
+// LostNodes returns a finding for each node with recognized output whose command was cut off, as when nvidia-smi hangs.
+func LostNodes(all []Section, recognized map[string]bool) (out []record.Finding) {
+	for _, s := range all {
+		if s.isLost && recognized[s.Node] {
+			out = append(out, record.Finding{ID: findingid.RequiredTest, Node: s.Node, Subject: "its output",
+				Verdict: record.Unknown, Got: "the command was cut off", Want: "complete output",
+				Evidence: []record.Evidence{{From: "the text", Value: Shorten(s.Heading)}},
+				Remedy:   "find out why the command did not end on this node, and run it again"})
+		}
+	}
+	return out
+}
+
 // UnclearNodes returns a finding for each node in found, if the text seems to have more nodes than could be told apart.
 // The devices of one node would otherwise hide what another lacks.
 func UnclearNodes(all []Section, found []record.Finding) (out []record.Finding) {

@@ -14,10 +14,14 @@ var componentName = lazyregexp.New(`^(?:(?:rank|GPU|NIC|CPU|cpu|ib|eth|bond|rdma
 	`|(?:ib|en)[Ppso]\d|roce|rdmap)|_`)
 
 // stripPrefixes returns the lines of a text without the prefixes of launchers and log collectors.
-// byNode reports whether the prefixes name nodes that must be judged separately.
-func stripPrefixes(text string) (lines []lineprefix.Line, byNode bool) {
+// byNode reports whether the prefixes name nodes that must be judged separately. For ends, see cutRemoteEnds.
+func stripPrefixes(text string) (lines []lineprefix.Line, ends []Section, byNode bool) {
 	policy := prefixPolicy{text: text, isJob: ContainsAny(text, []string{" NCCL ", "ProcessGroupNCCL", "CUDA failure"})}
-	lines = lineprefix.StripAll(repairHosts(separateLines(text)), func(c lineprefix.Candidate) bool {
+	raw := repairHosts(separateLines(text))
+	if !policy.isJob { // a job ends on all its hosts if one fails
+		ends = cutRemoteEnds(raw)
+	}
+	lines = lineprefix.StripAll(raw, func(c lineprefix.Candidate) bool {
 		action := policy.decide(c)
 		byNode = byNode || action == splitByName
 		return action != keepPrefix
@@ -25,7 +29,7 @@ func stripPrefixes(text string) (lines []lineprefix.Line, byNode bool) {
 	if policy.isJob {
 		labelByHost(lines)
 	}
-	return lines, byNode
+	return lines, ends, byNode
 }
 
 // labelByHost corrects the labels in a job's log that do not name a node.

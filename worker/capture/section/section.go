@@ -35,6 +35,7 @@ type Section struct {
 	namedBy naming
 
 	unclear string // the heading or the devices that show another node, which could not be told apart
+	isLost  bool   // Heading says that the node did not answer, or that its command was cut off
 
 	Input      *Input // the output of which Lines are a part; nil if that is the whole text
 	Unlabelled bool   // the section has the lines without a prefix, of a text whose prefixes name nodes

@@ -10,9 +10,9 @@ import (
 // Split divides a text into sections by its line prefixes or, if they do not name nodes, by its banners, prompts and
 // headings. The hosts in NCCL's lines then correct the result. A node may have several sections.
 func Split(text string) []Section {
-	lines, byNode := stripPrefixes(text)
+	lines, ends, byNode := stripPrefixes(text)
 	if byNode {
-		return assignHosts(groupByLabel(lines))
+		return append(assignHosts(groupByLabel(lines)), expandNodeSets(ends)...)
 	}
 	chapters := splitByHeading(sliceutil.Map(lines, func(l lineprefix.Line) string { return l.Text }))
 	if !slices.ContainsFunc(chapters, func(s Section) bool { return s.Input != chapters[0].Input }) {
@@ -20,7 +20,7 @@ func Split(text string) []Section {
 			chapters[i].Input = nil
 		}
 	}
-	return expandNodeSets(assignHosts(chapters))
+	return expandNodeSets(append(assignHosts(chapters), ends...))
 }
 
 // SplitExpanded is like Split, but applies expand to each section. That handles JSON which could not be parsed while its
