@@ -124,13 +124,13 @@ func mostTelling(warnings []FindingGroup, all []record.Finding) FindingGroup {
 func isUnjudgedBenchmark(f record.Finding) bool { return f.ID == findingid.Benchmark }
 
 // IsGap reports whether a finding says that a node lacks the evidence for a pass: its job broke off, an output is missing,
-// its GPU driver could not be read, it shows no RDMA device although most nodes do, or its devices could not be compared
-// with the profile.
+// its GPU driver could not be read, it shows no RDMA device although most nodes do, its devices could not be compared
+// with the profile, or it has failed a health check that may not fit it.
 func IsGap(f record.Finding) bool {
 	isDriverUnread := f.ID == findingid.GPUDriver && f.Device == record.Device{}
 	lacksRDMA := f.Difference != nil && f.Difference.Fact == record.RDMADevicesFact
-	return f.Verdict == record.Unknown &&
-		(isDriverUnread || lacksRDMA || f.ID == findingid.Launch || f.ID == findingid.RequiredTest || f.ID == findingid.Hardware)
+	isOpen := f.ID == findingid.Launch || f.ID == findingid.RequiredTest || f.ID == findingid.Hardware || f.ID == findingid.HealthCheck
+	return f.Verdict == record.Unknown && (isDriverUnread || lacksRDMA || isOpen)
 }
 
 // describeGaps names what could not be judged, and on which nodes.

@@ -88,7 +88,7 @@ func CheckNHC(s section.Section) []record.Finding {
 			f.Got = "links inactive: " + strings.Join(names, ", ")
 			f.Verdict = record.Unknown
 			f.Got += ": the GPU model is unknown; PCIe and NVL boards have 6 of 18 links inactive by design"
-			f.Remedy = "provide the GPU model and all links (nvidia-smi -L; nvidia-smi nvlink -s)"
+			f.Remedy = "check the output of nvidia-smi nvlink -s instead of this log, because it names the GPU model"
 		}
 		out = append(out, f)
 	}

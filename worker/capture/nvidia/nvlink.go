@@ -13,6 +13,7 @@ var (
 	nvlinkGPU        = lazyregexp.New(`^\s*GPU\s+(\d{1,3}):\s*(\S.*?)\s*(?:\(UUID:\s*([^)]*)\))?\s*$`)
 	nvlinkState      = lazyregexp.New(`^\s*Link\s+(\d{1,2}):\s*(?:(<?[Ii]n-?[Aa]ctive>?)|(\d+(?:\.\d+)?)\s*GB/s)`)
 	nvlinkCounter    = lazyregexp.New(`^\s*Link\s+(\d{1,2}):\s*([A-Za-z][\w :()/-]{0,60}?)\s*:\s*(\d[\d.e+-]*|N/A)(?:\s|$)`)
+	anyGPU           = lazyregexp.New(`\bGPU \d`)
 	allLinksInactive = lazyregexp.New(`(?i)all links are in-?active`)
 	ellipsis         = lazyregexp.New(`^\s*(\.{3,}|…|\[\.{3}\]|<snip>|\[snip\])\s*$`)
 )
@@ -49,6 +50,9 @@ func CheckNVLinks(s section.Section) []record.Finding {
 			index = section.Int(m[1])
 			cur = at(index, m[2])
 			continue
+		}
+		if anyGPU.MatchString(l) { // the links below another program's message are not those of the GPU above it
+			cur = nil
 		}
 		if m := nvlinkCounter.FindStringSubmatch(l); m != nil {
 			counters.add(index, section.Int(m[1]), m[2], m[3])
