@@ -69,6 +69,8 @@ func (p *Profile) Rates(results []record.Result, predict Predictor) (out []recor
 	nvlink := guessedMNNVLFindings(measurements, inOneRack)
 	if len(out) > 0 || slices.ContainsFunc(nvlink, isNoPass) || record.Worst(withoutLimit) == record.Fail {
 		out = slices.Concat(out, nvlink, p.otherModels(results), p.HardwareWarnings())
+	} else if slices.ContainsFunc(withoutLimit, func(f record.Finding) bool { return f.Predicted }) {
+		out = p.otherModels(results)
 	}
 	return slices.Concat(out, withoutLimit, p.unjudged(results, judged))
 }
@@ -352,7 +354,7 @@ func (p *Profile) otherModels(results []record.Result) (out []record.Finding) {
 	for i := range results {
 		model := gpuModelOf(&results[i])
 		if !seen[model] && !p.GPUs.fits(model) {
-			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model,
+			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model, State: record.OtherModel,
 				Remedy: "the profile is for another GPU model; see busbw profile list"}
 			expectation{describePattern(p.GPUs.Product), p.GPUs.Source}.setIn(&f)
 			out = append(out, f)
