@@ -112,7 +112,7 @@ func (s *search) readLevel(names []string) (below []string, err error) {
 		case err != nil:
 			s.census.addDamaged(name, err)
 			continue
-		case dir.IsOutput() && name != s.name && s.measured[filepath.Dir(name)]:
+		case name != s.name && s.measured[filepath.Dir(name)] && s.wouldMix(&dir):
 			s.omitted.addOutput(name)
 			continue
 		case name != s.name:
@@ -132,6 +132,11 @@ func (s *search) readLevel(names []string) (below []string, err error) {
 	}
 	s.documents = append(s.documents, sliceutil.Filter(texts, IsDocument)...)
 	return below, s.readTexts(slices.DeleteFunc(texts, IsDocument))
+}
+
+// wouldMix reports whether the measurements of dir must stay apart from those beside it. A report judges an acceptance by itself.
+func (s *search) wouldMix(dir *store.Directory) bool {
+	return dir.Lists(store.SweepManifest) || dir.IsOutput() && s.Others == nil
 }
 
 // subdirectoriesOf returns those that may hold inputs. Confirmations are part of their sweep, and the logs of a selftest lie beside

@@ -5,7 +5,7 @@
 //   - Hidden entries are skipped.
 //   - A file counts once, whatever arguments and links lead to it.
 //   - A link to a directory is named and not followed, because a copy of a machine can point into the live /sys.
-//   - A sweep or an acceptance beside results is named and not read.
+//   - A sweep beside results is named and not read. So is an acceptance, except in a report.
 //   - A file that looks like an input but cannot be read whole is an [Unread], and no command passes with one.
 //   - A warning counts all other files.
 package inputs
