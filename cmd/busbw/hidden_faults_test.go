@@ -66,14 +66,18 @@ func TestOtherOutputSettlesNoFailedHealthCheck(t *testing.T) {
 	}
 }
 
-func TestAProfileOfAnotherGPUPassesNothing(t *testing.T) {
+func TestAProfileOfSlowerGPUsPassesNothing(t *testing.T) {
 	t.Parallel()
-	log := filepath.Join(t.TempDir(), "half.log")
-	clitest.WriteFile(t, log, allReduceLog(loggedH100, 240, ""))
-	for profile, want := range map[string]int{"hgx-h100-ndr": exitFound, "hgx-a100-hdr": exitFail, "l40s-pcie": exitFail} {
-		out, errs, status := runHere(t, "report --profile "+profile+" "+log)
-		if namesModel := strings.Contains(out, "is not for "+loggedH100); status != want || namesModel != (want == exitFail) {
-			t.Errorf("%s: status %d, want %d\n%s%s", profile, status, want, closingLines(out), errs)
+	for _, c := range []struct {
+		profile string
+		gbps    float64
+		want    int
+	}{{"hgx-h100-ndr", 240, exitFound}, {"hgx-a100-hdr", 240, exitFail}, {"l40s-pcie", 240, exitFail}, {"hgx-h200-ndr", 480, exitOK}} {
+		log := filepath.Join(t.TempDir(), "a.log")
+		clitest.WriteFile(t, log, allReduceLog(loggedH100, c.gbps, ""))
+		out, errs, status := runHere(t, "report --profile "+c.profile+" "+log)
+		if namesModel := strings.Contains(out, "slower GPUs than "+loggedH100); status != c.want || namesModel != (c.want == exitFail) {
+			t.Errorf("%s: status %d, want %d\n%s%s", c.profile, status, c.want, closingLines(out), errs)
 		}
 	}
 }

@@ -354,9 +354,12 @@ func (p *Profile) otherModels(results []record.Result) (out []record.Finding) {
 	for i := range results {
 		model := gpuModelOf(&results[i])
 		if !seen[model] && !p.GPUs.fits(model) {
-			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model, State: record.OtherModel,
+			f := record.Finding{ID: findingid.Hardware, Verdict: record.Warn, Subject: "GPUs", Got: model,
 				Remedy: "the profile is for another GPU model; see busbw profile list"}
 			expectation{describePattern(p.GPUs.Product), p.GPUs.Source}.setIn(&f)
+			if hardware.GPUOf(model).NVLinkGBps() > p.GPUs.NVLinkGBps {
+				f.State = record.FasterModel
+			}
 			out = append(out, f)
 		}
 		seen[model] = true

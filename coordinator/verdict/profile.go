@@ -95,17 +95,17 @@ func (l Limits) HasEvidence() bool {
 	return l.JudgedAny() || slices.ContainsFunc(l.Findings, func(f record.Finding) bool { return f.Predicted })
 }
 
-// requireEvidence keeps a conclusion without a fault from passing, if a limit was missed, the profile is for other GPUs or nothing
+// requireEvidence keeps a conclusion without a fault from passing, if a limit was missed, the profile is for slower GPUs or nothing
 // was judged. Call it after the rules that advise only a conclusion that is OK.
 func (l Limits) requireEvidence(c *conclusion.Conclusion) {
 	name := "profile " + textfmt.SanitizeCell(l.Name)
-	otherModel := slices.IndexFunc(l.Findings, func(f record.Finding) bool { return f.State == record.OtherModel })
+	faster := slices.IndexFunc(l.Findings, func(f record.Finding) bool { return f.State == record.FasterModel })
 	switch excused := sliceutil.Filter(l.Findings, conclusion.IsExcused); {
 	case !c.OK():
 	case len(excused) > 0:
 		c.MarkIncomplete("too slow for " + name + conclusion.NodesOf(excused) + ", but " + textfmt.SanitizeText(excused[0].Excuse))
-	case l.isGate && otherModel >= 0:
-		c.MarkIncomplete(name + " is not for " + textfmt.SanitizeCell(l.Findings[otherModel].Got))
+	case l.isGate && faster >= 0:
+		c.MarkIncomplete(name + " is for slower GPUs than " + textfmt.SanitizeCell(l.Findings[faster].Got))
 	case l.isGate && !l.HasEvidence():
 		c.MarkIncomplete(name + " has neither a limit nor a prediction for these results")
 	}

@@ -94,8 +94,8 @@ const Needed = "needed"
 // InDoubt is the State of a finding about hardware that is either faulty or built so. An acceptance needs the user to state which.
 const InDoubt = "in-doubt"
 
-// OtherModel is the State of a warning that results are of a GPU model that the profile is not for.
-const OtherModel = "other-model"
+// FasterModel is the State of a warning that results are of other GPUs than the profile's, for whose NVLinks its limits are too low.
+const FasterModel = "faster-model"
 
 // CUDAUnavailable is the State of a finding that CUDA did not start or refused a GPU. The process's environment or another
 // job can cause that on a healthy node.
